@@ -3,14 +3,18 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Platform;
 
 /// <summary>
-/// The date of the cluster as this process knows it (T6). It is kept as an offset from the monotonic clock, so a step of
-/// this machine's date does not move it. Dates and offsets are ticks, and other times are ns. Safe from any thread.
+/// The date on which the cluster has agreed, as this process knows it. Jobs and schedules use it in place of the
+/// machine's own date, so that one machine with a wrong date cannot run them at the wrong time (rule T6).
 /// </summary>
-/// <param name="now">The monotonic clock.</param>
-/// <param name="ownDate">This machine's date, in UTC.</param>
+/// <remarks>
+/// The date is kept as an offset from the monotonic clock, so a jump of this machine's date does not move it. Dates and
+/// offsets are in ticks, and all other times in nanoseconds. The class is thread-safe.
+/// </remarks>
+/// <param name="now">Returns the monotonic clock.</param>
+/// <param name="ownDate">Returns this machine's date, in UTC.</param>
 internal sealed class AgreedDate(Func<long> now, Func<long> ownDate)
 {
-    /// <summary>A machine's date that is this near counts as right.</summary>
+    /// <summary>How far a machine's date may differ from the agreed date and still count as right, in ticks.</summary>
     public const long Tolerance = TimeSpan.TicksPerSecond;
 
     private const long None = long.MinValue;
@@ -18,7 +22,7 @@ internal sealed class AgreedDate(Func<long> now, Func<long> ownDate)
     private long offset = None;
     private bool wasWrong;
 
-    /// <summary>Null: no date is agreed yet.</summary>
+    /// <summary>The agreed date minus the monotonic clock, in ticks, or null if no date is agreed yet.</summary>
     public long? Offset
     {
         get => Volatile.Read(ref offset) is not None and long known ? known : null;
@@ -29,17 +33,21 @@ internal sealed class AgreedDate(Func<long> now, Func<long> ownDate)
 
     public long OwnDate => ownDate();
 
-    /// <summary>For another process. 0: no date is agreed yet.</summary>
+    /// <summary>The agreed date in ticks, as it is sent to another process. It is 0 if no date is agreed yet.</summary>
     public long Ticks => Offset + Elapsed ?? 0;
 
-    /// <summary>How far this machine's date is ahead of the agreed one. Null: none is agreed yet.</summary>
+    /// <summary>How far this machine's date is ahead of the agreed date, or null if none is agreed yet.</summary>
     public TimeSpan? OwnAhead => Offset is { } known ? TimeSpan.FromTicks(OwnOffset - known) : null;
 
     private long Elapsed => now() / TimeSpan.NanosecondsPerTick;
 
     public static long SystemDate() => DateTime.UtcNow.Ticks;
 
-    /// <summary>The machine's own date while that is right, because it has no error of a measurement. Also while none is agreed.</summary>
+    /// <summary>
+    /// Returns the current date. That is the machine's own date while it is within <see cref="Tolerance"/> of the
+    /// agreed one, because it has no measuring error, and also while no date is agreed. Otherwise it is the agreed
+    /// date.
+    /// </summary>
     public DateTimeOffset Read()
     {
         long own = OwnDate;
@@ -48,7 +56,9 @@ internal sealed class AgreedDate(Func<long> now, Func<long> ownDate)
         return new(Math.Clamp(ticks, 0, DateTime.MaxValue.Ticks), TimeSpan.Zero);
     }
 
-    /// <summary>Takes the agreed date from a server's response. A server that has none says 0.</summary>
+    /// <summary>
+    /// Adopts the agreed date from a server's response. A date of 0 means that the server has none, and is ignored.
+    /// </summary>
     public void Follow(DateSample sample)
     {
         if (sample.Date != 0)
@@ -57,10 +67,13 @@ internal sealed class AgreedDate(Func<long> now, Func<long> ownDate)
         }
     }
 
-    /// <summary>
-    /// A slow response allows many offsets. So the one that was known stays while the response allows it, and a pause of
-    /// either process moves nothing. Where no offset here fits, the earliest makes nothing due early.
-    /// </summary>
+    /// <summary>Returns the offset between the date in a sample and the local monotonic clock.</summary>
+    /// <remarks>
+    /// The other process read its date at some time between the request and the response, so a slow response fits a
+    /// wide range of offsets. The <paramref name="known"/> offset is kept if it lies in that range, so that a pause of
+    /// either process changes nothing. The next choice is the offset of this machine's own date. If neither fits, the
+    /// earliest offset is used, because it makes nothing due too early.
+    /// </remarks>
     public long OffsetOf(DateSample sample, long? known)
     {
         long least = sample.Date - (sample.ReceivedAt / TimeSpan.NanosecondsPerTick);
@@ -95,5 +108,8 @@ internal sealed class AgreedDate(Func<long> now, Func<long> ownDate)
     }
 }
 
-/// <summary>A date in ticks, which another process read between two times of the monotonic clock here.</summary>
+/// <summary>
+/// A date in ticks, which another process read at some moment between <c>AskedAt</c> and <c>ReceivedAt</c>. Those two
+/// are nanoseconds of the local monotonic clock.
+/// </summary>
 internal readonly record struct DateSample(long Date, long AskedAt, long ReceivedAt);

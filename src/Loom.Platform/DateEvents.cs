@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Platform;
 
-/// <summary>Log events that members, observers and clients share (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of the log events about the date, which members, observers and clients share (docs/reference/logging.md).
+/// Users filter by these ids, so never change one.
+/// </summary>
 internal static class DateEvents
 {
     public static readonly EventId DateWrong = new(2064, nameof(DateWrong));

@@ -1,17 +1,24 @@
 namespace Loom.Platform;
 
 /// <summary>
-/// Remembers the silences that a failure detector has wrongly taken for a death. One may be chance. From the second on, a
-/// silence like them is no reason to act. Times are ns of one monotonic clock. Not safe for several threads.
+/// Remembers the silences that a failure detector has wrongly taken for the death of a peer, so that its owner waits
+/// longer next time. One false alarm may be chance, and changes nothing. From the second on, a silence of that length
+/// is no reason to act.
 /// </summary>
+/// <remarks>Times are nanoseconds of one monotonic clock. The class is not thread-safe.</remarks>
 internal sealed class FalseAlarms
 {
-    /// <summary>Long enough to span the rare pauses of a garbage collector.</summary>
+    /// <summary>
+    /// How long a false alarm is remembered: ten minutes, which spans the rare pauses of a garbage collector.
+    /// </summary>
     private const long Memory = 600_000_000_000;
 
     private readonly (long At, long Silence)[] alarms = new (long, long)[8];
 
-    /// <summary>The shortest alarm makes room. If the oldest did, a run of short ones would lower the bar.</summary>
+    /// <summary>
+    /// Records a false alarm in place of the shortest remembered one. If it replaced the oldest, a series of short
+    /// alarms would push out the long ones, and lower <see cref="MinSilence"/>.
+    /// </summary>
     public void Add(long now, long silence)
     {
         int shortest = 0;
@@ -24,7 +31,10 @@ internal sealed class FalseAlarms
         alarms[shortest] = (now, silence);
     }
 
-    /// <summary>A quarter more than the second longest silence of the last ten minutes; 0 without two.</summary>
+    /// <summary>
+    /// Returns the shortest silence on which the owner should act: 1.25 times the second longest false alarm of the
+    /// last ten minutes, or 0 if there were fewer than two.
+    /// </summary>
     public long MinSilence(long now)
     {
         (long longest, long second) = (0, 0);

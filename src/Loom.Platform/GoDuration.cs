@@ -2,15 +2,17 @@ using System.Globalization;
 
 namespace Loom.Platform;
 
-/// <summary>Durations as Go writes them: "100ms", "1m30s", "2h". Days ("30d") are read too, but never
-/// written: Go does not know them.</summary>
+/// <summary>
+/// Parses and formats durations in Go's syntax, such as "100ms", "1m30s" and "2h". Days ("30d") are parsed too, but
+/// never written, because Go does not know them.
+/// </summary>
 internal static class GoDuration
 {
     private static readonly string[] Units = ["h", "m", "s", "ms"];
 
     /// <summary>
-    /// Null: it is none, or it is longer than <paramref name="longest"/> milliseconds (what timers take, where nothing
-    /// else is said).
+    /// Parses a duration. Returns null if the text is not a duration, or is longer than <paramref name="longest"/>
+    /// milliseconds. The default limit is the longest time that timers accept.
     /// </summary>
     public static TimeSpan? Parse(string text, double longest = int.MaxValue)
     {
@@ -53,7 +55,7 @@ internal static class GoDuration
         return text.Length > 0 && milliseconds <= longest ? TimeSpan.FromMilliseconds(milliseconds) : null;
     }
 
-    /// <summary>In the largest unit that leaves a whole number: "10m", "100ms".</summary>
+    /// <summary>Formats a duration in the largest unit that gives a whole number, such as "10m" or "100ms".</summary>
     public static string Write(TimeSpan value)
     {
         double milliseconds = value.TotalMilliseconds;

@@ -5,16 +5,19 @@ using System.Runtime.InteropServices;
 namespace Loom.Platform;
 
 /// <summary>
-/// The only clock of a node: nanoseconds of CLOCK_BOOTTIME, which never steps and counts the time that the machine was
-/// suspended (T1).
-/// Stopwatch and Environment.TickCount64 read CLOCK_MONOTONIC, which stands still in a suspended virtual machine: a
-/// leader woken there would believe that its last confirmed round was a moment ago.
+/// The clock from which a node takes all deadlines and durations. It never jumps, and it keeps counting while the
+/// machine is suspended (rule T1).
 /// </summary>
+/// <remarks>
+/// On Linux it reads CLOCK_BOOTTIME. Stopwatch and Environment.TickCount64 read CLOCK_MONOTONIC instead, which stands
+/// still in a suspended virtual machine. A leader that woke up there would believe that a quorum had confirmed it a
+/// moment ago. On Windows it reads the performance counter, which keeps counting while the machine sleeps.
+/// </remarks>
 internal static class MonotonicClock
 {
     private const int ClockBootTime = 7;
 
-    /// <summary>Nanoseconds since boot.</summary>
+    /// <summary>The current time, in nanoseconds since the machine booted.</summary>
     public static long Nanoseconds
     {
         get
@@ -31,8 +34,7 @@ internal static class MonotonicClock
         }
     }
 
-    /// <summary>On Windows the performance counter, which goes on while the machine sleeps.</summary>
-    /// <summary>The time since a reading of <see cref="Nanoseconds"/>.</summary>
+    /// <summary>Returns the time that has passed since a reading of <see cref="Nanoseconds"/>.</summary>
     public static TimeSpan Since(long reading) =>
         TimeSpan.FromTicks((Nanoseconds - reading) / TimeSpan.NanosecondsPerTick);
 

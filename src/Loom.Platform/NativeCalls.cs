@@ -6,34 +6,45 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Platform;
 
 /// <summary>
-/// Every native function that Loom calls, and all else that only Linux has. No other file imports one
-/// (<c>NativeCallsTests</c>). A caller asks <see cref="IsLinux"/> first, and has a portable way beside it. A caller
-/// that forgets this gets an exception, so a test on Linux finds it (docs/decisions/0027-layers-and-libraries.md).
+/// Holds every native function that Loom calls, and everything else that only Linux has. No other file imports a native
+/// function, which <c>NativeCallsTests</c> checks.
 /// </summary>
+/// <remarks>
+/// A caller must check <see cref="IsLinux"/> first, and have a portable fallback. A caller that forgets this gets an
+/// exception when <see cref="PortableVariable"/> is set, so a test on Linux finds the mistake
+/// (docs/decisions/0027-layers-and-libraries.md).
+/// </remarks>
 internal static unsafe partial class NativeCalls
 {
-    /// <summary>Set to 1, it refuses the calls of Linux and macOS: the process runs as it would on Windows.</summary>
+    /// <summary>
+    /// The environment variable that disables the calls of Linux and macOS if it is 1. The process then runs as it
+    /// would on Windows.
+    /// </summary>
     public const string PortableVariable = "LOOM_PORTABLE_CALLS";
 
     // Read-only, so the just-in-time compiler removes the guards.
     private static readonly bool IsRefused = Environment.GetEnvironmentVariable(PortableVariable) == "1";
 
-    /// <summary>The calls of Linux may be used.</summary>
+    /// <summary>True if the calls of Linux may be used.</summary>
     public static bool IsLinux => OperatingSystem.IsLinux() && !IsRefused;
 
-    /// <summary>The calls of macOS may be used.</summary>
+    /// <summary>True if the calls of macOS may be used.</summary>
     public static bool IsMacOS => OperatingSystem.IsMacOS() && !IsRefused;
 
-    /// <summary>Level and name of TCP_USER_TIMEOUT, for which .NET has no name.</summary>
+    /// <summary>
+    /// The level and the number of the socket option TCP_USER_TIMEOUT, for which .NET has no constant.
+    /// </summary>
     public static (int Level, int Name) TcpUserTimeout => IsLinux ? (6, 18) : throw Refused("TCP_USER_TIMEOUT");
 
-    /// <summary>The path of something that the kernel tells about this process.</summary>
+    /// <summary>Returns the path of a file in /proc in which the kernel describes this process.</summary>
     public static string OfThisProcess(string name) => IsLinux ? "/proc/self/" + name : throw Refused("/proc");
 
-    /// <summary>Whether a path is the system's name for standard output. A file must not be put in its place.</summary>
+    /// <summary>
+    /// Returns whether a path is the system's name for standard output. Such a path must not be replaced by a file.
+    /// </summary>
     public static bool IsStandardOutput(string path) => !OperatingSystem.IsWindows() && path == "/dev/stdout";
 
-    /// <summary>The address of a Unix socket that has no file.</summary>
+    /// <summary>Returns the address of an abstract Unix socket, which has no file.</summary>
     public static string AbstractSocketName(string name) => IsLinux ? "\0" + name : throw Refused("abstract sockets");
 
     public static int FDataSync(SafeFileHandle file) => IsLinux ? C.fdatasync(file) : throw Refused("fdatasync");
@@ -62,7 +73,10 @@ internal static unsafe partial class NativeCalls
     public static nint Send(SafeHandle socket, ReadOnlySpan<byte> bytes, int flags) =>
         IsLinux ? C.send(socket, bytes, bytes.Length, flags) : throw Refused("send");
 
-    /// <summary>Of the calling thread alone. Other systems would slow the whole process down.</summary>
+    /// <summary>
+    /// Lowers the priority of the calling thread alone. It is for Linux only, because other systems would slow down the
+    /// whole process.
+    /// </summary>
     public static int Nice(int increment) => IsLinux ? C.nice(increment) : throw Refused("nice");
 
     public static int ClockGetTime(int clock, out TimeSpec now) =>
@@ -74,38 +88,55 @@ internal static unsafe partial class NativeCalls
     public static long FutexWake(long number, int* address, int operation, int value) =>
         IsLinux ? C.syscall_that_never_blocks(number, address, operation, value, null) : throw Refused("futex");
 
-    /// <summary>Linux and macOS; their flags differ. On macOS the mode does not arrive, so nothing may be created.</summary>
+    /// <summary>
+    /// Opens a file on Linux or macOS, whose flags differ. On macOS the <paramref name="mode"/> does not reach the
+    /// system, so the call must not create a file there.
+    /// </summary>
     public static SafeFileHandle Open(string path, int flags, int mode) =>
         IsLinux || IsMacOS ? C.open(path, flags, mode) : throw Refused("open");
 
-    /// <summary>Linux and macOS.</summary>
+    /// <summary>Flushes a file with fsync, on Linux or macOS.</summary>
     public static int FSync(SafeFileHandle file) => IsLinux || IsMacOS ? C.fsync(file) : throw Refused("fsync");
 
-    /// <summary>macOS: F_FULLFSYNC. Its fsync leaves the data in the cache of the drive.</summary>
+    /// <summary>
+    /// Flushes a file with F_FULLFSYNC on macOS, where a plain fsync leaves the data in the cache of the drive.
+    /// </summary>
     public static int FullFSync(SafeFileHandle file) => IsMacOS ? C.fcntl(file, 51) : throw Refused("F_FULLFSYNC");
 
-    /// <summary>macOS: nanoseconds of CLOCK_MONOTONIC_RAW, which goes on while the machine sleeps.</summary>
+    /// <summary>
+    /// Returns the nanoseconds of CLOCK_MONOTONIC_RAW on macOS, which keeps counting while the machine sleeps.
+    /// </summary>
     public static long ContinuousTime() =>
         IsMacOS ? C.clock_gettime_nsec_np(4) : throw Refused("clock_gettime_nsec_np");
 
-    /// <summary>Every system but Windows.</summary>
+    /// <summary>
+    /// Sets the umask of the process, and returns the previous one. It works on every system but Windows.
+    /// </summary>
     public static uint SetFileMask(uint mask) => !OperatingSystem.IsWindows() ? C.umask(mask) : throw Refused("umask");
 
-    /// <summary>The directory in which the kernel has one for each process.</summary>
+    /// <summary>The directory in which the kernel has a subdirectory for each process.</summary>
     public static string Processes => IsLinux ? "/proc/" : throw Refused("/proc");
 
-    /// <summary>Linux and macOS.</summary>
+    /// <summary>Sends a signal to a process, on Linux or macOS.</summary>
     public static int Kill(int process, int signal) =>
         IsLinux || IsMacOS ? C.kill(process, signal) : throw Refused("kill");
 
-    /// <summary>Linux and macOS. The action 0 is the default one. Returns the action before.</summary>
+    /// <summary>
+    /// Sets the action for a signal on Linux or macOS, and returns the previous action. The action 0 is the system's
+    /// default.
+    /// </summary>
     public static nint SetSignalAction(int signal, nint action) =>
         IsLinux || IsMacOS ? C.signal(signal, action) : throw Refused("signal");
 
-    /// <summary>PR_SET_CHILD_SUBREAPER: a descendant whose parent ends becomes a child of this process.</summary>
+    /// <summary>
+    /// Makes this process the parent of each descendant whose own parent ends (PR_SET_CHILD_SUBREAPER).
+    /// </summary>
     public static int AdoptOrphans() => Prctl(36, 1);
 
-    /// <summary>PR_SET_NAME: up to 15 bytes, and a zero. The name of the first thread is that of the process.</summary>
+    /// <summary>
+    /// Names the calling thread (PR_SET_NAME). The name has up to 15 bytes and a final zero. The name of the first
+    /// thread is also that of the process.
+    /// </summary>
     public static int NameThread(ReadOnlySpan<byte> name)
     {
         fixed (byte* text = name)
@@ -117,10 +148,14 @@ internal static unsafe partial class NativeCalls
     private static int Prctl(int option, nint value) =>
         IsLinux ? C.prctl(option, value, 0, 0, 0) : throw Refused("prctl");
 
-    /// <summary>Takes the exit code of a child that has ended, and does not wait (WNOHANG).</summary>
+    /// <summary>
+    /// Reaps a child process if it has ended, and does not wait if it is still running (waitpid with WNOHANG).
+    /// </summary>
     public static int Reap(int process) => IsLinux ? C.waitpid(process, null, 1) : throw Refused("waitpid");
 
-    /// <summary>The descriptor is a pipe or a socket whose other end is closed (POLLERR or POLLHUP).</summary>
+    /// <summary>
+    /// Returns whether the descriptor is a pipe or a socket whose other end is closed (POLLERR or POLLHUP).
+    /// </summary>
     public static bool IsBroken(int descriptor)
     {
         PollEntry entry = new(descriptor, 0, 0);
@@ -131,15 +166,15 @@ internal static unsafe partial class NativeCalls
     private static PlatformNotSupportedException Refused(string call) =>
         new($"Loom has used {call}, which this system does not offer. This is a bug of Loom: please report it.");
 
-    /// <summary>struct timespec.</summary>
+    /// <summary>The C library's <c>struct timespec</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public readonly record struct TimeSpec(long Seconds, long Nanoseconds);
 
-    /// <summary>struct pollfd.</summary>
+    /// <summary>The C library's <c>struct pollfd</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private readonly record struct PollEntry(int Descriptor, short Wanted, short Happened);
 
-    /// <summary>The C library, under its own names.</summary>
+    /// <summary>The imports of the C library, under their original names.</summary>
     private static partial class C
     {
 #pragma warning disable IDE1006
@@ -212,7 +247,7 @@ internal static unsafe partial class NativeCalls
         [LibraryImport("libc")]
         public static partial long syscall(long number, int* address, int operation, int value, TimeSpec* timeout);
 
-        // The thread need not tell the garbage collector that it left.
+        // This call never blocks, so the thread need not tell the garbage collector that it leaves managed code.
         [LibraryImport("libc", EntryPoint = "syscall"), SuppressGCTransition]
         public static partial long syscall_that_never_blocks(
             long number,

@@ -1,15 +1,16 @@
 namespace Loom.Platform;
 
 /// <summary>
-/// Ids and seeds from the system's own source of random bytes. On Linux, <c>RandomNumberGenerator</c> would load
-/// OpenSSL, which a member without TLS does not need. Keys and secrets come from that one.
+/// Draws random ids and seeds from the operating system. It avoids <c>RandomNumberGenerator</c>, which would load
+/// OpenSSL on Linux, although a member without TLS does not need that. Keys and secrets must still come from
+/// <c>RandomNumberGenerator</c>.
 /// </summary>
 internal static class RandomId
 {
-    /// <summary>64 random bits.</summary>
+    /// <summary>Returns 64 random bits.</summary>
     public static ulong Next()
     {
-        // Six bits of a GUID are fixed. Each of them meets a random bit of the other half.
+        // Six bits of a GUID are fixed. The XOR combines each of them with a random bit of the other half.
         Span<byte> bytes = stackalloc byte[16];
         _ = Guid.NewGuid().TryWriteBytes(bytes);
         return BitConverter.ToUInt64(bytes) ^ BitConverter.ToUInt64(bytes[8..]);

@@ -2,13 +2,13 @@ using System.Text.Json.Serialization;
 
 namespace Loom;
 
-/// <summary>What is known of a write that failed.</summary>
+/// <summary>Says whether a write that failed with an error may still have been applied.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<WriteOutcome>))]
 public enum WriteOutcome : byte
 {
-    /// <summary>It was not and will not be applied: safe to retry as a new write.</summary>
+    /// <summary>The write was not applied and never will be, so it is safe to retry it as a new write.</summary>
     NotApplied = 1,
 
-    /// <summary>It may have been applied, or may still be.</summary>
+    /// <summary>The write may have been applied, or may still be applied later.</summary>
     Unknown = 2,
 }

@@ -5,11 +5,12 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft;
 
 /// <summary>
-/// A replica of a replicated state machine: what Loom.Store builds on. Implemented by <c>RaftNode</c>; tests may put a
-/// simpler one in its place.
-/// <c>RaftNode</c> describes the members.
-/// All members are safe from any thread; callers' continuations never run on the node's threads (N1).
+/// A replica of a replicated state machine, as Loom.Store uses it. <c>RaftNode</c> implements it, and documents the
+/// methods that have no comment here. Tests may substitute a simpler implementation.
 /// </summary>
+/// <remarks>
+/// Any thread may call any method. The continuations of callers never run on the node's own threads (rule N1).
+/// </remarks>
 internal interface IRaftNode : IAsyncDisposable
 {
     ValueTask<ProposalResult> ProposeAsync(
@@ -19,8 +20,9 @@ internal interface IRaftNode : IAsyncDisposable
     );
 
     /// <summary>
-    /// Proposes a write that may share its entry with others that wait (P7). It is not empty, and applying it waits for
-    /// no data. The bytes are copied before the call returns.
+    /// Proposes a write that may share its log entry with other waiting writes (rule P7). The write must not be empty,
+    /// and applying it must never wait for data, because an entry cannot pause halfway. The bytes are copied before the
+    /// call returns.
     /// </summary>
     ValueTask<ProposalResult> ShareAsync(
         ReadOnlySpan<byte> write,
@@ -30,25 +32,35 @@ internal interface IRaftNode : IAsyncDisposable
     ) => ProposeAsync(new ProposalBody(write) { History = history }, isReserved, cancellationToken);
 
     /// <summary>
-    /// Proposes in the session of a client, or opens one: its id is the index of the result (P6). OutcomeLost: the
-    /// session has ended. NotApplied speaks only of this call, and not of the client's other attempts.
+    /// Proposes a write in a client's session, or opens such a session, whose id is then the index in the result
+    /// (rule P6).
     /// </summary>
+    /// <remarks>
+    /// The error OutcomeLost means that the session has ended. The outcome NotApplied refers only to this call, and not
+    /// to the client's other attempts.
+    /// </remarks>
     ValueTask<ProposalResult> ProposeAsync(ProposalBody body, bool isReserved, ClientProposal client);
 
     /// <inheritdoc cref="SessionTable.OwnerOf"/>
     SessionOwner? OwnerOf(long session);
 
-    /// <summary>A barrier that asks the leader (R1). It neither uses a read lease nor asks for one.</summary>
+    /// <summary>
+    /// Asks the leader for a read index, and completes when this replica has applied it (rule R1). It neither uses a
+    /// read lease nor asks for one.
+    /// </summary>
     ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The read lease for this scope that is valid now, or null. If the configuration has this scope, the call makes this
-    /// member ask for a lease, or keep it.
+    /// Returns the read lease for this scope if one is valid now, or null. If the configuration has this scope, the
+    /// call also makes this member ask for a lease, or keep the one it has.
     /// </summary>
-    /// <param name="scope">A <see cref="Configuration.ReadLeaseScope"/> that the whole read lies in (G9).</param>
+    /// <param name="scope">A <see cref="Configuration.ReadLeaseScope"/> that contains the whole read (rule G9).</param>
     ReadLease? TakeReadLease(string scope = "") => null;
 
-    /// <summary>Completes once the entry that a lease has named is applied here. Under a new leader it asks that one.</summary>
+    /// <summary>
+    /// Completes when this replica has applied the index that a read lease requires. If the leader changes, it asks the
+    /// new leader for a read index instead.
+    /// </summary>
     ValueTask<long> WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>
         ReadIndexAsync(cancellationToken);
 
@@ -57,28 +69,33 @@ internal interface IRaftNode : IAsyncDisposable
     ValueTask<Configuration> ChangeMembersAsync(MembershipChange change, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Captures the state of this replica as it stands, for a backup: cheap, and the replica goes on. The caller
-    /// disposes of it.
-    /// It holds what this replica has applied: ask for <see cref="ReadIndexAsync"/> first to have everything in it
-    /// that was acknowledged before.
+    /// Captures the current state of this replica, for a backup. That is cheap, and the replica keeps running. The
+    /// caller must dispose the result.
     /// </summary>
-    /// <exception cref="RaftException">Overloaded: two are held already. NoQuorum: the cluster has not formed, or
-    /// nothing is applied yet. DeadlineExceeded, Stopped, Failed.</exception>
+    /// <remarks>
+    /// The capture holds what this replica has applied. Call <see cref="ReadIndexAsync"/> first if it must include all
+    /// writes that were acknowledged before.
+    /// </remarks>
+    /// <exception cref="RaftException">Overloaded: two captures are already held. NoQuorum: the cluster has not formed,
+    /// or nothing is applied yet. The other codes are DeadlineExceeded, Stopped and Failed.</exception>
     ValueTask<RaftSnapshot> CaptureSnapshotAsync(CancellationToken cancellationToken = default);
 
     RaftNodeStatus Status { get; }
 
     Configuration Configuration { get; }
 
-    /// <summary>Of the state that readers see, or a little ahead of it. Null: an observer is between two histories.</summary>
+    /// <summary>
+    /// The history to which the state that readers see belongs. It may be slightly ahead of that state, and is null
+    /// while an observer is switching to another history.
+    /// </summary>
     Lineage? Lineage => Lineage.Empty;
 
-    /// <summary>Asks the members for facts that are not in the log, and responds to their requests.</summary>
+    /// <summary>Sends requests to other members for facts that are not in the log, and answers theirs.</summary>
     MemberRpc Rpc { get; }
 
     /// <summary>
-    /// The first step of closing, which a caller may take early: <see cref="RaftNodeOptions.LeaveOnStop"/>. The node still
-    /// serves meanwhile. It runs once, and never throws.
+    /// Gives this member's vote away, if <see cref="RaftNodeOptions.LeaveOnStop"/> is set. That is the first step of
+    /// closing, and a caller may take it early. The node still serves meanwhile. It runs only once, and never throws.
     /// </summary>
     Task LeaveAsync() => Task.CompletedTask;
 

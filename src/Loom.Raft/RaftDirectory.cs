@@ -4,16 +4,17 @@ using Loom.Raft.Platform;
 namespace Loom.Raft;
 
 /// <summary>
-/// A member's data directory, to be looked at while no member runs in it: it is locked until this is disposed of, and
-/// not one byte of it is changed.
+/// Gives read-only access to the data directory of a member that is not running. The directory stays locked until this
+/// object is disposed, and no byte in it is changed.
 /// </summary>
 internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposable
 {
-    /// <summary>The directory.</summary>
+    /// <summary>The path of the directory.</summary>
     public string Path { get; } = path;
 
     /// <summary>Locks a data directory for reading.</summary>
-    /// <exception cref="RaftException">CannotOpen: a member runs in it, or it is none.</exception>
+    /// <exception cref="RaftException">CannotOpen: a member is running in it, or it is not a data
+    /// directory.</exception>
     public static RaftDirectory OpenForReading(string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -35,17 +36,17 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
     }
 
     /// <summary>
-    /// Reads the identity and the whole log and checks every checksum. What is wrong is in the report.
+    /// Reads the identity and the whole log, and verifies every checksum. The report lists the faults.
     /// </summary>
     public RaftDirectoryReport Examine() => DirectoryInspector.Run(PosixFileSystem.ReadOnly, Path);
 
     /// <summary>
-    /// Opens the state that this directory holds, so that the log can be applied to it. What is damaged is left out:
-    /// <see cref="Examine"/> says what that is.
+    /// Opens the state in this directory, so that the log can be applied to it. Damaged parts are left out, and
+    /// <see cref="Examine"/> says which they are.
     /// </summary>
-    /// <param name="machine">Not open yet. It reads the application's files and must not change them; it stays the
-    /// caller's.</param>
-    /// <param name="others">Directories of other members, which may have copies of damaged entries.</param>
+    /// <param name="machine">A state machine that is not open yet. It reads the application's files, and must not
+    /// change them. The caller still owns it.</param>
+    /// <param name="others">The directories of other members, which may have copies of damaged entries.</param>
     /// <exception cref="RaftException">There is no state that can be used.</exception>
     public RaftReplay Replay(IReplicatedStateMachine machine, IEnumerable<string> others) =>
         RaftReplay.Open(PosixFileSystem.ReadOnly, Path, others, machine);

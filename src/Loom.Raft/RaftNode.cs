@@ -14,9 +14,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Raft;
 
 /// <summary>
-/// A replica of a replicated state machine in this process: the facade over consensus, log and transport. It only
-/// wires; what it promises is on <see cref="IRaftNode"/>.
+/// Runs one replica of a replicated state machine in this process. It is the entry point to Loom.Raft: propose a
+/// payload on any member, and every member applies it to its <see cref="IReplicatedStateMachine"/> in the same order.
 /// </summary>
+/// <remarks>
+/// Any thread may call any method, and the continuations of callers never run on the node's own threads.
+/// </remarks>
 public sealed class RaftNode : IRaftNode
 {
     private readonly RaftHost host;
@@ -35,15 +38,18 @@ public sealed class RaftNode : IRaftNode
         captures = new StateCaptures(host, options);
     }
 
-    /// <summary>The date that the members agree on (T6).</summary>
+    /// <summary>The wall-clock date on which the members agree (rule T6).</summary>
     internal AgreedDate Date => host.Date;
 
     /// <summary>
-    /// Opens the data directory and starts the replica. Returns when it runs; a cluster that is not formed yet forms in
-    /// the background (see <see cref="WaitForLeaderAsync"/> and <see cref="RaftNodeStatus.Problem"/>). The machine is
-    /// opened, and closed when the node is disposed.
+    /// Opens the data directory and the state machine, and starts the replica. The state machine is closed when the
+    /// node is disposed.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen or Corruption: the message names what is wrong and what to
+    /// <remarks>
+    /// The task completes when the replica runs. A cluster that is not formed yet forms in the background. Use
+    /// <see cref="WaitForLeaderAsync"/> to wait for it, and <see cref="RaftNodeStatus.Problem"/> to see what delays it.
+    /// </remarks>
+    /// <exception cref="RaftException">CannotOpen or Corruption. The message says what is wrong and what to
     /// do.</exception>
     public static Task<RaftNode> OpenAsync(
         RaftNodeOptions options,
@@ -56,7 +62,9 @@ public sealed class RaftNode : IRaftNode
         return OpenAsync(SettingsFor(options, RandomId.Next()), machine, cancellationToken);
     }
 
-    /// <summary>For tests: with files, clock and seed of their own.</summary>
+    /// <summary>
+    /// Opens a node with explicit settings, so that tests can supply their own files, clock and seed.
+    /// </summary>
     internal static Task<RaftNode> OpenAsync(
         HostSettings settings,
         IReplicatedStateMachine machine,
@@ -111,7 +119,10 @@ public sealed class RaftNode : IRaftNode
         }
     }
 
-    /// <summary>Before the directory is touched.</summary>
+    /// <summary>
+    /// Loads the certificate files for peers, if there are any. It runs first, so that a bad file leaves the data
+    /// directory untouched.
+    /// </summary>
     private static TlsFiles? OpenTls(RaftNodeOptions options)
     {
         if (options.PeerTls is null)
@@ -132,23 +143,25 @@ public sealed class RaftNode : IRaftNode
         }
     }
 
-    /// <summary>A random id for a new member, for <see cref="MemberStep.Add"/>.</summary>
+    /// <summary>Returns a random id for a new member, for use with <see cref="MemberStep.Add"/>.</summary>
     public static MemberId NewMemberId() => new(RandomId.Next() | 1);
 
-    /// <summary>A consistent picture of this replica, cheap to read.</summary>
+    /// <summary>A consistent snapshot of this replica's status. It is cheap to read.</summary>
     public RaftNodeStatus Status => host.Status();
 
     /// <summary>
-    /// How far the log was known to be committed when this node was opened: nothing beyond it was shown here by an
-    /// earlier process. 0: the directory was new, or another one takes its place.
-    /// It does not change; what peers say since is in <see cref="Status"/>.
+    /// The index up to which the log was known to be committed when this node was opened. No earlier process has shown
+    /// anything beyond it here. It is 0 if the directory was new, or is being replaced.
     /// </summary>
+    /// <remarks>
+    /// The value never changes. <see cref="Status"/> has what the node has learned from its peers since.
+    /// </remarks>
     public long RecoveredCommitIndex => host.RecoveredCommit;
 
-    /// <summary>The token of the cluster, as the data directory has it. The options may have none.</summary>
+    /// <summary>The cluster token that is stored in the data directory. The options need not name one.</summary>
     public string ClusterToken => host.Token;
 
-    /// <summary>The configuration in force here.</summary>
+    /// <summary>The configuration (the members and their roles) that is in force on this replica.</summary>
     public Configuration Configuration => host.Board.Configuration;
 
     /// <inheritdoc/>
@@ -160,23 +173,30 @@ public sealed class RaftNode : IRaftNode
     Lineage? IRaftNode.Lineage => host.Lineage;
 
     /// <summary>
-    /// Proposes a payload and completes when THIS replica has applied it, so the caller reads its own write here.
-    /// It is then flushed on a majority.
-    /// Exactly once: retries across leader changes are deduplicated by the node's session.
-    /// Cancelling stops the waiting, not the write.
+    /// Proposes a payload, and completes when this replica has applied it, so the caller can read its own write here.
+    /// By then the payload is flushed on a majority.
     /// </summary>
-    /// <exception cref="RaftException">Outcome says NotApplied or Unknown.</exception>
+    /// <remarks>
+    /// The payload is applied exactly once, because the node's session deduplicates its own retries after a change of
+    /// leader. Cancelling stops the wait, but not the write.
+    /// </remarks>
+    /// <exception cref="RaftException">The call failed. Its Outcome is NotApplied if the write will never be applied,
+    /// and Unknown if it may be.</exception>
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         CancellationToken cancellationToken = default
     ) => ProposeAsync(payload, isReserved: false, cancellationToken);
 
-    /// <summary>As <see cref="ProposeAsync(ReadOnlyMemory{byte}, CancellationToken)"/>.</summary>
-    /// <param name="payload">The machine's bytes.</param>
-    /// <param name="isReserved">Where queues are full it is admitted into their reserve: for what gives space
-    /// back, and for what must not starve.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="RaftException">Outcome says NotApplied or Unknown.</exception>
+    /// <summary>
+    /// Proposes a payload like <see cref="ProposeAsync(ReadOnlyMemory{byte}, CancellationToken)"/>, and can admit
+    /// it even when the queues are full.
+    /// </summary>
+    /// <param name="payload">The bytes for the state machine.</param>
+    /// <param name="isReserved">True to let the write use the reserve of full queues. Use it for writes that free
+    /// space, and for writes that must not starve.</param>
+    /// <param name="cancellationToken">Stops the wait, but not the write.</param>
+    /// <exception cref="RaftException">The call failed. Its Outcome is NotApplied if the write will never be applied,
+    /// and Unknown if it may be.</exception>
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         bool isReserved,
@@ -209,10 +229,12 @@ public sealed class RaftNode : IRaftNode
     Sessions.SessionOwner? IRaftNode.OwnerOf(long session) => host.OwnerOf(session);
 
     /// <summary>
-    /// Linearizable barrier: completes once this replica has applied everything that was committed before the call.
-    /// Returns the read index. With a read lease (<see cref="Configuration.ReadLeaseDuration"/>) it sends no packet.
+    /// Completes when this replica has applied all that was committed before the call, so that a read of the local
+    /// state afterwards is linearizable. With a read lease (<see cref="Configuration.ReadLeaseDuration"/>), it sends no
+    /// message.
     /// </summary>
-    /// <exception cref="RaftException">NoQuorum, DeadlineExceeded, Stopped, Failed.</exception>
+    /// <returns>The read index, up to which the log is now applied.</returns>
+    /// <exception cref="RaftException">The code is NoQuorum, DeadlineExceeded, Stopped or Failed.</exception>
     public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
         host.TakeReadLease() is { } lease
             ? host.ReadBarrier(lease, cancellationToken)
@@ -229,7 +251,7 @@ public sealed class RaftNode : IRaftNode
         host.ReadBarrier((lease.Term, index), cancellationToken);
 
     /// <summary>
-    /// Hands leadership to a voter: the named one, or the best one when none is named. Completes when another member
+    /// Transfers leadership to the named voter, or to the best one if none is named. It completes when another member
     /// leads.
     /// </summary>
     public async ValueTask TransferLeadershipAsync(
@@ -253,13 +275,13 @@ public sealed class RaftNode : IRaftNode
     }
 
     /// <summary>
-    /// Changes the members of the running cluster. Any member takes the call. Completes when the change is committed and
-    /// in force here, and returns the configuration then. A new member does not vote before it has the data.
+    /// Changes the members of the running cluster. Any member takes the call. It completes when the change is committed
+    /// and in force here, and returns the configuration at that time. A new member does not vote until it has the data.
     /// </summary>
-    /// <exception cref="MembershipRefusedException">The change contradicts the members as they are; nothing was
+    /// <exception cref="MembershipRefusedException">The change does not fit the current members. Nothing was
     /// changed.</exception>
-    /// <exception cref="RaftException">Outcome Unknown: the change may still be made; ask for it again, which changes
-    /// nothing where it is made already.</exception>
+    /// <exception cref="RaftException">If its Outcome is Unknown, the change may still be made. It is safe to retry,
+    /// because a change that is already made has no effect.</exception>
     public async ValueTask<Configuration> ChangeMembersAsync(
         MembershipChange change,
         CancellationToken cancellationToken = default
@@ -271,7 +293,7 @@ public sealed class RaftNode : IRaftNode
             throw ObserverRefusal.OfChange(Configuration, Status);
         }
 
-        // The change is checked by the members as this replica knows them, so it must know the newest.
+        // The change is checked against this replica's configuration, so that must be the newest one.
         _ = await ReadIndexAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Changes.TryRent() ?? throw Overloaded();
         if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, host.Deadline, call))))
@@ -294,20 +316,22 @@ public sealed class RaftNode : IRaftNode
     }
 
     /// <summary>
-    /// When the entry with this index and term passed this member. The member remembers its last 8,192 batches, in
-    /// memory. The call takes no lock and does not hold writes up.
+    /// Returns the times at which the entry with this index and term passed through this member. The member remembers
+    /// its last 8,192 batches in memory. The call takes no lock, and does not delay writes.
     /// </summary>
     internal EntryTimes TimesOf(long index, long term) => host.History?.Of(index, term) ?? new EntryTimes();
 
-    /// <summary>Completes once this replica knows a leader: the cluster is formed and has a quorum.</summary>
-    /// <exception cref="RaftException">Failed or Stopped.</exception>
-    /// <exception cref="OperationCanceledException">The token fired first.</exception>
+    /// <summary>
+    /// Completes when this replica knows a leader, which means that the cluster is formed and has a quorum.
+    /// </summary>
+    /// <exception cref="RaftException">The node has failed or stopped.</exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled first.</exception>
     public Task WaitForLeaderAsync(CancellationToken cancellationToken = default) =>
         WaitAsync(static status => !status.Leader.IsNone, cancellationToken);
 
-    /// <summary>Completes once the status satisfies a condition, looked at whenever it changes.</summary>
-    /// <exception cref="RaftException">Failed or Stopped.</exception>
-    /// <exception cref="OperationCanceledException">The token fired first.</exception>
+    /// <summary>Completes when the status meets a condition, which is tested at once and after each change.</summary>
+    /// <exception cref="RaftException">The node has failed or stopped.</exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled first.</exception>
     public Task WaitAsync(Func<RaftNodeStatus, bool> condition, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(condition);
@@ -315,8 +339,9 @@ public sealed class RaftNode : IRaftNode
     }
 
     /// <summary>
-    /// Stops new calls, hands leadership over, lets running calls end, flushes and closes; within five seconds.
-    /// <see cref="RaftNodeOptions.LeaveOnStop"/> comes before that, and has its own timeout.
+    /// Closes the node within five seconds. It stops accepting calls, transfers leadership, lets running calls finish,
+    /// and flushes and closes the files. If <see cref="RaftNodeOptions.LeaveOnStop"/> is set, that step comes first,
+    /// and has its own timeout.
     /// </summary>
     public ValueTask DisposeAsync()
     {
@@ -341,8 +366,8 @@ public sealed class RaftNode : IRaftNode
     Task IRaftNode.RenewLogAsync() => host.RenewLogAsync();
 
     /// <summary>
-    /// A leader takes no writes during a transfer. So a target that is far behind gets its time to catch up before the
-    /// transfer begins, and not during it.
+    /// Waits for a target that is far behind to catch up. That must happen before the transfer starts, because a leader
+    /// takes no writes during a transfer.
     /// </summary>
     private async Task AwaitTargetAsync(MemberId target, CancellationToken cancellationToken)
     {

@@ -10,10 +10,13 @@ using Loom.Raft.Snapshots;
 namespace Loom.Raft;
 
 /// <summary>
-/// Applies the log of a stopped member to a state machine, up to the last entry. A leader with this log would commit
-/// all of it, so this is the most that the directory can give. Nothing in the directory changes.
-/// Damaged entries come from the logs of other directories. Where the end of the log is lost, the newest checkpoint is left. One thread.
+/// Applies the log of a stopped member to a state machine, for recovery. It applies every entry, committed or not,
+/// because a leader with this log would commit them all. So the result is the most that the directory can provide.
 /// </summary>
+/// <remarks>
+/// Nothing in the directory changes. Damaged entries are taken from the logs of other directories. If the end of the
+/// log is lost, only the newest checkpoint is used. One thread uses this class.
+/// </remarks>
 internal sealed class RaftReplay(
     IStoredLog? log,
     LogIdentity whose,
@@ -23,50 +26,57 @@ internal sealed class RaftReplay(
 {
     private const long BatchBytes = 4L << 20;
 
-    /// <summary>Index of the last entry that is applied.</summary>
+    /// <summary>The index of the last applied entry.</summary>
     public long AppliedIndex => applier.AppliedIndex;
 
-    /// <summary>Its term.</summary>
+    /// <summary>The term of the last applied entry.</summary>
     public long AppliedTerm => applier.AppliedTerm;
 
     /// <summary>
-    /// Up to where the member knew entries to be committed, at the least. What its checkpoint holds was committed.
+    /// The index up to which the member knew its log to be committed. More may be committed. All that its checkpoint
+    /// holds counts as committed.
     /// </summary>
     public long CommittedIndex { get; private init; }
 
-    /// <summary>Index of the last entry.</summary>
+    /// <summary>The index of the last entry that can be replayed.</summary>
     public long LastIndex { get; private set; }
 
-    /// <summary>The entry that needs a lost value (S9), once the replay has met it. The replay ends before it.</summary>
+    /// <summary>
+    /// The index of an entry that needs a lost value, or null if the replay has met none. The replay ends before that
+    /// entry (rule S9).
+    /// </summary>
     public long? BlockedIndex { get; private set; }
 
-    /// <summary>Its term.</summary>
+    /// <summary>The term of the entry at <see cref="LastIndex"/>.</summary>
     public long LastTerm => log?.State.Terms.TermAt(LastIndex) ?? AppliedTerm;
 
-    /// <summary>The cluster that the directory belongs to.</summary>
+    /// <summary>The id of the cluster to which the directory belongs.</summary>
     public ulong ClusterId => whose.ClusterId;
 
     /// <summary>The member that the directory belongs to.</summary>
     public MemberId Member => whose.MemberId;
 
-    /// <summary>The newest configuration in the log. Of a damaged log: the member alone.</summary>
+    /// <summary>The newest configuration in the log. If the log is left out, it has only this member.</summary>
     public Configuration Configuration => Configurations[^1].Configuration;
 
     /// <summary>
-    /// Why the log is left out, and with it what it says of the other members; null: it is not. A member that was copying
-    /// its state from another one has a log that does not go on from the state.
+    /// The reason why the log is not used, or null if it is. Without the log, the other members are unknown too. For
+    /// example, a member that was copying a snapshot has a log that does not continue from its state.
     /// </summary>
     public string? LeftOut { get; private init; }
 
-    /// <summary>The first damaged entry that no directory has a copy of. The replay ends before it. Null: there is none.</summary>
+    /// <summary>
+    /// The index of the first damaged entry of which no directory has a copy, or null if there is none. The replay ends
+    /// before that entry.
+    /// </summary>
     public long? LostIndex { get; private init; }
 
-    /// <summary>Entries of other directories were needed.</summary>
+    /// <summary>True if entries had to be copied from other directories.</summary>
     public bool HasCopies => log is DamagedLog { Copied: > 0 };
 
     private IReadOnlyList<ConfigurationAt> Configurations { get; } = configurations;
 
-    /// <summary>Opens the machine at the directory's newest state.</summary>
+    /// <summary>Opens the state machine at the directory's newest usable state.</summary>
     /// <exception cref="RaftException">There is no state that can be used.</exception>
     internal static RaftReplay Open(
         IFileSystem files,
@@ -149,8 +159,8 @@ internal sealed class RaftReplay(
         }
     }
 
-    /// <summary>The state as it is now. Dispose of it before the machine closes.</summary>
-    /// <param name="describe">Makes of the application's description the one that the snapshot carries.</param>
+    /// <summary>Captures the current state. Dispose the result before the state machine closes.</summary>
+    /// <param name="describe">Turns the state machine's header into the one that the snapshot carries.</param>
     /// <exception cref="RaftException">CannotOpen: nothing is applied.</exception>
     public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> describe)
     {
@@ -180,7 +190,10 @@ internal sealed class RaftReplay(
         return log;
     }
 
-    /// <summary>The newest state behind all damage; else one from which the log goes on; else any.</summary>
+    /// <summary>
+    /// Opens the best state that exists: one from after all damage in the log, or else one from which the log
+    /// continues, or else any.
+    /// </summary>
     private static void OpenNewest(Applier applier, LogIdentity whose, IStoredLog? log)
     {
         long[] bases = log is null ? [] : [(log as DamagedLog)?.WholeAfter ?? log.State.BaseIndex, log.State.BaseIndex];
@@ -193,20 +206,22 @@ internal sealed class RaftReplay(
             }
             catch (SnapshotNeededException)
             {
-                // The next choice holds less.
+                // There is no such state. Try the next choice, which gives less.
             }
         }
         _ = applier.Open(new StateOrigin(whose.ClusterId, whose.MemberId, 0, long.MaxValue));
     }
 
-    /// <summary>L9: the log goes on from the state. Otherwise the state alone is what was committed.</summary>
+    /// <summary>
+    /// Returns whether the log continues from the state (rule L9). If not, only the state counts as committed.
+    /// </summary>
     private static bool LeadsOn(IStoredLog log, Applier applier) =>
         applier.AppliedIndex <= log.State.LastIndex
         && applier.AppliedIndex >= log.State.BaseIndex
         && log.Configurations.Any(at => at.Index <= applier.AppliedIndex)
         && (applier.AppliedIndex == 0 || log.State.Terms.TermAt(applier.AppliedIndex) == applier.AppliedTerm);
 
-    /// <summary>Without a log no configuration is known: the member stands for itself.</summary>
+    /// <summary>Returns a configuration with only this member, because without a log no other is known.</summary>
     private static ConfigurationAt[] Alone(LogIdentity whose, MemberIdentity? identity, long index)
     {
         string name = identity?.Name ?? whose.MemberId.ToString();
@@ -214,7 +229,9 @@ internal sealed class RaftReplay(
         return [new ConfigurationAt(index, new Configuration(PlacementGoal.Majority, [self], []))];
     }
 
-    /// <summary>What is damaged is in the report of the directory's examination.</summary>
+    /// <summary>
+    /// Returns the result of a read, or null if it fails. The directory's report says what is damaged.
+    /// </summary>
     private static T? Try<T>(Func<T?> read)
         where T : class
     {

@@ -11,12 +11,16 @@ using Loom.Raft.Snapshots;
 namespace Loom.Raft;
 
 /// <summary>
-/// A data directory that is being made of a snapshot, for a member of a new cluster: locked, and unusable until
-/// <see cref="Complete"/>. Every member of that cluster is restored from the same snapshot in the same way; then they
-/// form it as any other, but their logs begin behind the snapshot's last entry, and a member that was restored from
-/// another one, or not at all, is refused by name.
-/// Sessions of the old cluster end: what its members still have under way is refused here, never applied a second time.
+/// Creates a data directory from a snapshot, for a member of a new cluster. The directory is locked, and cannot be used
+/// until <see cref="Complete"/>.
 /// </summary>
+/// <remarks>
+/// <para>All members of the new cluster are restored from the same snapshot in the same way. They then form a cluster
+/// as usual, but their logs start after the snapshot's last entry. A member that was restored from another snapshot, or
+/// not at all, is refused with an error that names it.</para>
+/// <para>The sessions of the old cluster end. So a write that its members still retry is refused here, and never
+/// applied a second time.</para>
+/// </remarks>
 internal sealed class RaftRestoration(
     string path,
     DirectoryLock hold,
@@ -26,8 +30,8 @@ internal sealed class RaftRestoration(
 ) : IDisposable
 {
     /// <summary>
-    /// Folders that hold no state: of a file system that is mounted here, and of a node that was started here (its events
-    /// and the certificates that it has made). A restore neither minds nor removes them.
+    /// The folders that hold no state, which a restore ignores and keeps. They belong to a file system that is mounted
+    /// here, or hold the events and generated certificates of a node that was started here.
     /// </summary>
     private static readonly string[] Spared = ["lost+found", "events", "fixtures"];
 
@@ -35,23 +39,29 @@ internal sealed class RaftRestoration(
 
     private bool completed;
 
-    /// <summary>Where the state stands, with Raft's section for the new cluster.</summary>
+    /// <summary>
+    /// The position of the restored state, with Raft's own section already reset for the new cluster.
+    /// </summary>
     public StatePosition At { get; } = at;
 
-    /// <summary>Whose state it is.</summary>
+    /// <summary>The id of the member that owns the directory.</summary>
     public MemberId Member => identity.Id;
 
-    /// <summary>Whether there is nothing at this place that a restore would have to overwrite.</summary>
+    /// <summary>Returns whether the path holds nothing that a restore would have to overwrite.</summary>
     public static bool IsFree(string path) => Occupant(path) is null;
 
-    /// <summary>Whether this place holds only what an unfinished restore has left, or a member that waited for a cluster.</summary>
+    /// <summary>
+    /// Returns whether the path holds only the remains of an unfinished restore, or of a member that was waiting for a
+    /// cluster.
+    /// </summary>
     public static bool IsUnfinished(string path) => IsUnused(path.TrimEnd('/'), []);
 
     /// <summary>
-    /// Removes what a restore has left in a directory in which no member was ever started: a part of a state, or the
-    /// whole state of the backup with this hash. Or the identity of a member that never got into a cluster. Anything else stays.
+    /// Clears a directory that no member of a cluster has ever used, and leaves any other alone. It removes an
+    /// unfinished restore, a finished restore of the backup with this hash, or the identity of a member that never got
+    /// into a cluster.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen: another process holds the directory.</exception>
+    /// <exception cref="RaftException">CannotOpen: another process has locked the directory.</exception>
     public static void RemoveUnused(string path, ReadOnlySpan<byte> hash)
     {
         string directory = path.TrimEnd('/');
@@ -67,20 +77,24 @@ internal sealed class RaftRestoration(
         }
     }
 
-    /// <summary>The members that would form the cluster, with these settings.</summary>
-    /// <exception cref="RaftException">CannotOpen: the options contradict themselves.</exception>
+    /// <summary>
+    /// Validates the options, and returns the configuration with which the cluster would form, including these
+    /// settings.
+    /// </summary>
+    /// <exception cref="RaftException">CannotOpen: the options contradict each other.</exception>
     public static Configuration Check(RaftNodeOptions options, IEnumerable<string>? settings = null) =>
         FirstSettings.With(InitialConfiguration.Of(Forming(options)), settings ?? []);
 
-    /// <summary>Makes and locks the directory of <paramref name="options"/>, which must not hold anything.</summary>
-    /// <param name="options">Name, directory, token and list of members, as the member will be started with.</param>
-    /// <param name="from">The snapshot.</param>
-    /// <param name="hash">SHA-256 of all of it, by which it is known.</param>
-    /// <param name="variant">What else the restored state depends on.</param>
+    /// <summary>Creates and locks the data directory that the options name. It must be empty or missing.</summary>
+    /// <param name="options">The name, directory, token and list of members with which the member will be
+    /// started.</param>
+    /// <param name="from">The manifest of the snapshot.</param>
+    /// <param name="hash">The SHA-256 hash of the whole snapshot, which identifies it.</param>
+    /// <param name="variant">A number for anything else that the restored state depends on.</param>
     /// <param name="settings">The snapshot's settings that the new cluster keeps, as "name=value".</param>
-    /// <param name="isCopy">The new cluster does not take the place of the old one (H2).</param>
-    /// <exception cref="RaftException">CannotOpen: the options contradict themselves, or the directory is used or
-    /// cannot be made.</exception>
+    /// <param name="isCopy">True if the new cluster is a copy, and does not replace the old one (rule H2).</param>
+    /// <exception cref="RaftException">CannotOpen: the options contradict each other, or the directory is in use or
+    /// cannot be created.</exception>
     public static RaftRestoration Begin(
         RaftNodeOptions options,
         SnapshotManifest from,
@@ -126,9 +140,10 @@ internal sealed class RaftRestoration(
     }
 
     /// <summary>
-    /// The application's state is there, durable: from now on a member may be started from the directory.
+    /// Marks the restore as finished, so that a member may start from the directory. Call it once the application's
+    /// state is durable.
     /// </summary>
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <exception cref="IOException">The files cannot be written.</exception>
     public void Complete()
     {
         identity.Write(Files, path);
@@ -137,8 +152,8 @@ internal sealed class RaftRestoration(
     }
 
     /// <summary>
-    /// Unlocks the directory. Without <see cref="Complete"/> what is in it is removed, as far as that can be done; what
-    /// is left is refused at a start.
+    /// Unlocks the directory. Unless <see cref="Complete"/> was called, it first removes the contents as far as it can.
+    /// A start refuses whatever is left.
     /// </summary>
     public void Dispose()
     {
@@ -149,7 +164,10 @@ internal sealed class RaftRestoration(
         hold.Dispose();
     }
 
-    /// <summary>The same place for the new cluster: its cluster time and hash go on, its sessions begin anew.</summary>
+    /// <summary>
+    /// Returns the snapshot's position for the new cluster. The cluster time and the hash continue, and the sessions
+    /// start empty.
+    /// </summary>
     private static StatePosition Reset(SnapshotManifest from, bool isCopy, out LogStart start)
     {
         StatePosition at = from.At;
@@ -164,8 +182,8 @@ internal sealed class RaftRestoration(
     }
 
     /// <summary>
-    /// An empty lock is left by a start or a restore that was refused, and the mark under its temporary name by one that
-    /// died before it had done anything.
+    /// Returns the names that make a directory count as used. It ignores the lock file, which a refused start or
+    /// restore leaves, and the temporary file of a restore that died before it had done anything.
     /// </summary>
     private static IEnumerable<string> Occupants(string directory) =>
         Directory
@@ -178,7 +196,10 @@ internal sealed class RaftRestoration(
         : File.Exists(path) ? "it is a file"
         : null;
 
-    /// <summary>A restored directory forms a cluster with its list, whatever the options say about joining.</summary>
+    /// <summary>
+    /// Returns a copy of the options with JoinOnly off, because a restored directory always forms a cluster with its
+    /// list.
+    /// </summary>
     private static RaftNodeOptions Forming(RaftNodeOptions options)
     {
         RaftNodeOptions copy = RaftNodeOptionsCheck.CopyAndValidate(options);
@@ -203,7 +224,8 @@ internal sealed class RaftRestoration(
         {
             if (Directory.Exists(path) && MemberIdentity.Read(files, path) is { IsFormed: false, Origin: 0 })
             {
-                // Its member has waited for a cluster. To the others, its removal is that of an emptied directory (E1).
+                // The member was only waiting for a cluster. To the others, this removal looks like an emptied
+                // directory (rule E1).
                 return Occupants(path).All(name => name is MemberIdentity.FileName or ProposalFile.FileName);
             }
 
@@ -216,12 +238,15 @@ internal sealed class RaftRestoration(
         }
         catch (RaftException)
         {
-            // What cannot be read is not this restore's to remove.
+            // A directory that cannot be read must not be removed.
             return false;
         }
     }
 
-    /// <summary>The mark that the restore did not finish goes last: until then a start is refused.</summary>
+    /// <summary>
+    /// Removes the contents of the directory. The record of the restore goes last, so that a start is refused until all
+    /// else is gone.
+    /// </summary>
     private static void Remove(string path)
     {
         try
@@ -242,7 +267,7 @@ internal sealed class RaftRestoration(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Whatever made the restore fail may hold up this, too.
+            // Whatever made the restore fail may prevent the clean-up too.
         }
     }
 }

@@ -7,16 +7,19 @@ using Loom.Store.Replica;
 
 namespace Loom;
 
-/// <summary>Asks all members how far they and their observers have erased, and which other copies they know of (S11).</summary>
+/// <summary>
+/// Asks all members how far they and their observers have got with an erase, and which other copies of the data they
+/// know of (rule S11).
+/// </summary>
 internal static class EraseProgress
 {
     private const string Topic = "loom.erase";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Lets this replica respond to the question.</summary>
+    /// <summary>Registers the handler with which this replica answers that question.</summary>
     /// <param name="replica">The replica.</param>
-    /// <param name="backups">Gives the place of its backups, or null if it knows of none.</param>
+    /// <param name="backups">Returns the storage of its backups, or null if it knows of none.</param>
     public static void Serve(StoreReplica replica, Func<GuardedStorage?> backups) =>
         _ = replica.Rpc.Handle(
             Topic,
@@ -29,10 +32,11 @@ internal static class EraseProgress
             isForObservers: true
         );
 
-    /// <summary>Returns the state of the erase at this moment.</summary>
+    /// <summary>Asks all members, and returns the current progress of an erase.</summary>
     /// <param name="replica">The replica that asks.</param>
     /// <param name="erased">The revision that is being erased.</param>
-    /// <param name="began">The revision of the store when the erase began. Each earlier backup may hold the values.</param>
+    /// <param name="began">The store's revision when the erase started. Any earlier backup may hold the erased
+    /// values.</param>
     /// <param name="token">Stops the waiting.</param>
     public static async Task<EraseReport> GatherAsync(
         StoreReplica replica,
@@ -124,7 +128,10 @@ internal static class EraseProgress
         return [.. inside.Where(Directory.Exists), .. aside];
     }
 
-    /// <summary>A backup has the history too, so it may hold a value that was deleted long before it was taken.</summary>
+    /// <summary>
+    /// Lists the backups that may hold erased values. That is every backup from before the erase, because a backup
+    /// includes the history, and so may hold a value that was deleted long before.
+    /// </summary>
     private static async Task<IEnumerable<string>> BackupsAsync(
         GuardedStorage? storage,
         string member,
@@ -145,14 +152,14 @@ internal static class EraseProgress
     }
 }
 
-/// <summary>What one member says of an erase.</summary>
-/// <param name="Revision">Up to which revision it has erased its own files.</param>
-/// <param name="Observers">The observers that it feeds.</param>
-/// <param name="Copies">Other copies that it knows of.</param>
-/// <param name="Problem">Why that list may be incomplete, or null.</param>
+/// <summary>One member's report on an erase.</summary>
+/// <param name="Revision">The revision up to which the member has erased its own files.</param>
+/// <param name="Observers">The progress of the observers that it feeds.</param>
+/// <param name="Copies">The other copies of the data that it knows of, such as backups.</param>
+/// <param name="Problem">The reason why that list may be incomplete, or null.</param>
 internal sealed record MemberErasure(long Revision, ObserverErasure[] Observers, string[] Copies, string? Problem);
 
-/// <summary>Up to which revision an observer has erased its files.</summary>
+/// <summary>The revision up to which an observer has erased its files.</summary>
 internal sealed record ObserverErasure(string Name, long Revision);
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

@@ -154,9 +154,13 @@ public interface ILoomCluster
     /// <see cref="LoomOptions.RequestTimeout"/>. </exception>
     Task TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
 
-    /// <summary><see cref="ChangeMembersAsync"/> in the types of the engine, for Loom's own server.</summary>
+    /// <summary>
+    /// Does the same as <see cref="ChangeMembersAsync"/> with the types of Loom.Raft, for Loom's own server.
+    /// </summary>
     internal Task<Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken = default);
 
-    /// <summary><see cref="PreviewMemberChanges"/> in the types of the engine, for Loom's own server.</summary>
+    /// <summary>
+    /// Does the same as <see cref="PreviewMemberChanges"/> with the types of Loom.Raft, for Loom's own server.
+    /// </summary>
     internal MembershipPreview Preview(MembershipChange change);
 }

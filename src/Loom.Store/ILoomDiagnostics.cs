@@ -36,9 +36,9 @@ public interface ILoomDiagnostics
     );
 
     /// <summary>
-    /// Records the writes that the calling code makes on this member, until the result is disposed of. That includes the
-    /// methods that it awaits and the tasks that it starts. The writes do not wait for their reports.
-    /// The stores of Loom.Testing record nothing.
+    /// Records the writes that the calling code makes on this member, until the result is disposed of. That includes
+    /// the methods that it awaits and the tasks that it starts. The writes do not wait for their reports. The stores of
+    /// Loom.Testing record nothing.
     /// </summary>
     /// <example>
     /// <code>
@@ -56,10 +56,10 @@ public interface ILoomDiagnostics
     /// keeps its five slowest writes of each minute for an hour, in memory. The call needs no quorum, and waits at most
     /// three seconds for a member. Once authentication is enabled, only root sees the keys.
     /// </summary>
-    /// <param name="count">The most writes to return, from 1 to 100.</param>
+    /// <param name="count">The max number of writes to return, from 1 to 100.</param>
     /// <param name="within">How far to look back. The default and the maximum is one hour.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">AuthenticationRequired or InvalidToken: the caller is no known user.
+    /// <exception cref="LoomException">AuthenticationRequired or InvalidToken: the caller is not a known user.
     /// NotInitialized: this replica has no data yet.</exception>
     Task<SlowWrites> GetSlowestWritesAsync(
         int count = 10,

@@ -26,20 +26,23 @@ public interface ILoomMaintenance
     );
 
     /// <summary>
-    /// Removes deleted and replaced values from the files of every member and observer, for example a customer's data that
-    /// must be forgotten. Delete the keys first. A delete only hides a value, and a compaction leaves its bytes on the disks.
+    /// Removes deleted and replaced values from the files of every member and observer, for example a customer's data
+    /// that must be forgotten. Delete the keys first. A delete only hides a value, and a compaction leaves its bytes on
+    /// the disks.
     /// </summary>
     /// <remarks>
-    /// It first compacts the history up to <paramref name="revision"/>, so nothing before it can be read or reverted any
-    /// more. Each replica then rewrites its files while it keeps serving. That takes about ten seconds, and the time to copy
-    /// the data twice. A replica that is down does so when it returns. The call writes its date to the key <c>loom/erased</c>.
-    /// It does not change backups, and it cannot reach the blocks that a file system or an SSD has given up.
+    /// It first compacts the history up to <paramref name="revision"/>, so nothing before it can be read or reverted
+    /// any more. Each replica then rewrites its files while it keeps serving. That takes about ten seconds, and the
+    /// time to copy the data twice. A replica that is down does so when it returns. The call writes its date to the key
+    /// <c>loom/erased</c>. It does not change backups, and it cannot reach the blocks that a file system or an SSD has
+    /// given up.
     /// </remarks>
-    /// <param name="revision">The oldest revision that stays readable. By default it is the current one. If that revision
-    /// deletes keys, the first later one that does not is taken.</param>
+    /// <param name="revision">The oldest revision that stays readable. By default it is the current one. If that
+    /// revision deletes keys, the first later one that does not is taken.</param>
     /// <param name="timeout">How long to wait for the replicas that respond. The default is ten minutes.</param>
     /// <param name="cancellationToken">Stops the waiting. An erase that has begun goes on.</param>
-    /// <returns>The state of each replica. Check <see cref="EraseReport.IsComplete"/>: a member that is down is no error.</returns>
+    /// <returns>The state of each replica. Check <see cref="EraseReport.IsComplete"/>: a member that is down is no
+    /// error.</returns>
     /// <exception cref="LoomException"><see cref="LoomErrorCode.InvalidRequest"/> while a map has records that are not
     /// indexed yet, because its indexes may still hold their old values.</exception>
     Task<EraseReport> EraseAsync(
@@ -48,7 +51,9 @@ public interface ILoomMaintenance
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Begins an erase, and returns the revision that is erased and the current revision of the store.</summary>
+    /// <summary>
+    /// Starts an erase, and returns the revision that is erased and the current revision of the store.
+    /// </summary>
     internal Task<(long Erased, long Began)> BeginEraseAsync(Revision revision, CancellationToken cancellationToken);
 
     /// <summary>
@@ -72,8 +77,8 @@ public interface ILoomMaintenance
     Task<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Opens a backup of everything that this member has applied, at one revision, while the member keeps serving. Pass the
-    /// stream to <c>LoomBackup.SaveAsync</c>, which stores and verifies it.
+    /// Opens a backup of everything that this member has applied, at one revision, while the member keeps serving. Pass
+    /// the stream to <c>LoomBackup.SaveAsync</c>, which stores and verifies it.
     /// </summary>
     /// <remarks>
     /// It works without a quorum, so the backup may lack the newest writes. To include every acknowledged write, call
@@ -81,10 +86,11 @@ public interface ILoomMaintenance
     /// </remarks>
     /// <param name="cancellationToken">Cancels the opening, and not the later reads.</param>
     /// <returns>
-    /// A forward-only stream that produces the backup while it is read. Read it to its end within ten minutes and dispose of
-    /// it, because it keeps compaction from freeing history.
+    /// A forward-only stream that produces the backup while it is read. Read it to its end within ten minutes and
+    /// dispose of it, because it keeps compaction from freeing history.
     /// </returns>
-    /// <exception cref="LoomException"><see cref="LoomErrorCode.Overloaded"/> if two backups of this member are open already.</exception>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Overloaded"/> if two backups of this member are open
+    /// already.</exception>
     Task<Stream> OpenBackupAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Raises or disarms an alarm, as the one call of etcd's API does.</summary>

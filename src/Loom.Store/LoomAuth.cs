@@ -8,7 +8,7 @@ using Loom.Store.State;
 
 namespace Loom.Administration;
 
-/// <summary>The calls of <see cref="ILoomAuth"/> for one caller.</summary>
+/// <summary>Implements <see cref="ILoomAuth"/> for one caller.</summary>
 internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
 {
     private const int MaxTries = 8;
@@ -87,15 +87,15 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.AuthRevisionOld && tries < MaxTries)
             {
-                // Users changed while the password was looked at: it may be another by now.
+                // Users have changed while the password was being checked, so check it again.
             }
         }
     }
 
     /// <summary>
-    /// Checks a password without issuing a token, for a server that signs tokens of its own. The auth revision of the
-    /// result belongs into such a token (<see cref="LoomIdentity.FromUser(string, long)"/>). The parameters and errors
-    /// are those of a login.
+    /// Checks a password without issuing a token, for a server that signs its own tokens. Such a token must carry the
+    /// auth revision of the result (<see cref="LoomIdentity.FromUser(string, long)"/>). The parameters and errors are
+    /// those of a login.
     /// </summary>
     public async Task<AuthStatus> CheckPasswordAsync(
         string user,
@@ -109,11 +109,12 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     }
 
     /// <summary>
-    /// As <see cref="CheckPasswordAsync"/>, by what this replica has applied. It needs no quorum, so it accepts a
-    /// password that was changed elsewhere meanwhile. An identity with the returned auth revision ends when this
-    /// replica applies that change. So it never writes, and never reads a key, after the change.
+    /// Checks a password as <see cref="CheckPasswordAsync"/> does, but against the local state, so it needs no quorum.
+    /// It may therefore accept a password that has been changed elsewhere. An identity with the returned auth revision
+    /// becomes invalid when this replica applies that change, so it never writes or reads a key after the change.
     /// </summary>
-    /// <exception cref="LoomException">Also NotInitialized: this member has no data yet.</exception>
+    /// <exception cref="LoomException">The errors of a login, or NotInitialized if this member has no data
+    /// yet.</exception>
     public async Task<AuthStatus> CheckPasswordLocallyAsync(
         string user,
         string password,
@@ -256,7 +257,9 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     private async Task<Revision> ChangeAsync(AuthCommand command, CancellationToken cancellationToken) =>
         new((await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false)).Outcome.Revision);
 
-    /// <summary>Users and roles, for whom the rule permits that.</summary>
+    /// <summary>
+    /// Reads the users and roles linearizably, and throws unless <paramref name="rule"/> permits that to the caller.
+    /// </summary>
     private async ValueTask<(AuthState Auth, Revision Revision)> ReadAsync(
         Func<AuthState, AuthUser, bool> rule,
         CancellationToken cancellationToken
@@ -268,7 +271,10 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
         return (auth, new Revision(machine.Revision));
     }
 
-    /// <summary>Only root may set passwords. Hashing takes time, so other callers are refused first.</summary>
+    /// <summary>
+    /// Hashes a new password. Only root may set passwords, and hashing is expensive, so other callers are refused
+    /// first.
+    /// </summary>
     private async ValueTask<byte[]> HashAsync(string password, CancellationToken cancellationToken)
     {
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
@@ -305,8 +311,9 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     }
 
     /// <summary>
-    /// Guards against a slip of the administrator who enables authentication. It is no rule of the state: the next call
-    /// may take the password away again. If there is no root at all, the state's own rules refuse.
+    /// Refuses to enable authentication if no root user has a password, because the administrator would be locked out.
+    /// This only guards against a slip and is no rule of the state: the next call may remove the password again. If
+    /// there is no root at all, apply refuses the command.
     /// </summary>
     private static void RequireWayBack(AuthState auth)
     {

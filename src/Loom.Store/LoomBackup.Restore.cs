@@ -11,7 +11,7 @@ namespace Loom.Administration;
 /// <content>Backups into data directories.</content>
 public static partial class LoomBackup
 {
-    // Far below where sums of revisions would overflow.
+    // This is far below where sums of revisions would overflow.
     private const long MaxRevision = 1L << 62;
 
     /// <summary>
@@ -19,28 +19,27 @@ public static partial class LoomBackup
     /// Open the member afterwards with the same <paramref name="member"/> options.
     /// </summary>
     /// <remarks>
-    /// Restore every member from the same file, with the same revision bump, <see cref="LoomOptions.InitialCluster"/> and
-    /// cluster token. The new cluster's epoch is one higher than the backup's. Sessions and alarms of the old cluster are
-    /// dropped, and leases continue with the time that they had left. The cluster's settings are those of the backup,
-    /// unless the options of all voters agree on another value than the default.
+    /// Restore every member from the same file, with the same revision bump, <see cref="LoomOptions.InitialCluster"/>
+    /// and cluster token. The new cluster's epoch is one higher than the backup's. Sessions and alarms of the old
+    /// cluster are dropped, and leases continue with the time that they had left. The cluster's settings are those of
+    /// the backup, unless the options of all voters agree on another value than the default.
     /// </remarks>
     /// <param name="path">The path of the backup file.</param>
     /// <param name="member">
-    /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or empty,
-    /// or hold only what an unfinished restore or a member that never joined a cluster has left. Set
-    /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted.
-    /// </param>
+    /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or
+    /// empty, or hold only what an unfinished restore or a member that never joined a cluster has left. Set
+    /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted. </param>
     /// <param name="options">The revision bump, a dry run, and progress reports. Null uses the defaults.</param>
     /// <param name="cancellationToken">Cancels the restore, and removes what was written.</param>
     /// <returns>What was restored, and the revision at which the new cluster starts.</returns>
     /// <exception cref="LoomException">
-    /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/> if the
-    /// backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other, the key file
-    /// does not fit, or a newer version of Loom made the backup.
+    /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/>
+    /// if the backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other,
+    /// the key file does not fit, or a newer version of Loom made the backup.
     /// </exception>
     /// <exception cref="IOException">
-    /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too, the
-    /// directory is refused when it is opened.
+    /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too,
+    /// the directory is refused when it is opened.
     /// </exception>
     /// <example>
     /// <code>
@@ -58,28 +57,30 @@ public static partial class LoomBackup
     ) => RestoreAsync(BackupFolder.Anywhere, path, member, options, cancellationToken);
 
     /// <summary>
-    /// Creates the data directory of one member of a new cluster from a backup in a storage. It downloads the backup twice,
-    /// first to verify it, and keeps no copy. Open the member afterwards with the same <paramref name="member"/> options.
+    /// Creates the data directory of one member of a new cluster from a backup in a storage. It downloads the backup
+    /// twice, first to verify it, and keeps no copy. Open the member afterwards with the same <paramref name="member"/>
+    /// options.
     /// </summary>
-    /// <remarks>The rules of <see cref="RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/> apply.</remarks>
+    /// <remarks>
+    /// The rules of <see cref="RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/> apply.
+    /// </remarks>
     /// <param name="storage">The storage that has the backup.</param>
     /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
     /// <param name="member">
-    /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or empty,
-    /// or hold only what an unfinished restore or a member that never joined a cluster has left. Set
-    /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted.
-    /// </param>
+    /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or
+    /// empty, or hold only what an unfinished restore or a member that never joined a cluster has left. Set
+    /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted. </param>
     /// <param name="options">The revision bump, a dry run, and progress reports. Null uses the defaults.</param>
     /// <param name="cancellationToken">Cancels the restore, and removes what was written.</param>
     /// <returns>What was restored, and the revision at which the new cluster starts.</returns>
     /// <exception cref="LoomException">
-    /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/> if the
-    /// backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other, the key file
-    /// does not fit, or a newer version of Loom made the backup.
+    /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/>
+    /// if the backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other,
+    /// the key file does not fit, or a newer version of Loom made the backup.
     /// </exception>
     /// <exception cref="IOException">
-    /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too, the
-    /// directory is refused when it is opened.
+    /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too,
+    /// the directory is refused when it is opened.
     /// </exception>
     public static Task<LoomRestoreReport> RestoreAsync(
         LoomBackupStorage storage,
@@ -165,7 +166,10 @@ public static partial class LoomBackup
         }
     }
 
-    /// <summary>The state as the new cluster begins with it.</summary>
+    /// <summary>
+    /// Returns the header of the state with which the new cluster starts: no alarms, the next epoch, and the revision
+    /// raised by <paramref name="bump"/>.
+    /// </summary>
     private static StateHeader Raise(InspectedBackup backup, long bump)
     {
         MachineState state = backup.Header.State with
@@ -217,8 +221,8 @@ public static partial class LoomBackup
             )
         )
         {
-            // An empty store beside which the state is installed: it comes into force when the log that begins behind
-            // it is there, which the cluster makes when it forms (S3).
+            // Open an empty store, and install the backup beside it as a snapshot. It takes effect once there is a log
+            // that starts after it, which the cluster creates when it forms (rule S3).
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
             using StateInstallation installation = (StateInstallation)
                 machine.BeginInstall(restoration.At, header.Encode());

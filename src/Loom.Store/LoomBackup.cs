@@ -12,18 +12,20 @@ namespace Loom.Administration;
 public static partial class LoomBackup
 {
     /// <summary>
-    /// The number that a restore adds to the revision by default: one billion. That is more than a cluster writes between
-    /// two backups, so the restored cluster repeats no revision that a client has seen.
+    /// The number that a restore adds to the revision by default: one billion. That is more than a cluster writes
+    /// between two backups, so the restored cluster repeats no revision that a client has seen.
     /// </summary>
     public const long DefaultRevisionBump = 1_000_000_000;
 
     /// <summary>
-    /// Saves a backup as a file. It writes and flushes PATH.part, reads that back and verifies it, and only then renames it.
-    /// So a failed save leaves no new file, and an existing file as it was.
+    /// Saves a backup as a file. It writes and flushes PATH.part, reads that back and verifies it, and only then
+    /// renames it. So a failed save leaves no new file, and an existing file as it was.
     /// </summary>
-    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its end, and stays open.</param>
+    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its
+    /// end, and stays open.</param>
     /// <param name="path">The path of the new file. Its folder must exist.</param>
-    /// <param name="options">Whether to encrypt, and whether to replace an existing file. By default, neither is done.</param>
+    /// <param name="options">Whether to encrypt, and whether to replace an existing file. By default, neither is
+    /// done.</param>
     /// <param name="cancellationToken">Cancels the save, and removes what was written.</param>
     /// <returns>What the saved backup contains, and its hash.</returns>
     /// <exception cref="LoomException">
@@ -49,12 +51,15 @@ public static partial class LoomBackup
 
     /// <summary>
     /// Saves a backup in a storage. It uploads NAME.part, downloads and verifies that, publishes it, and checks the
-    /// published file. A failed save leaves no new file, and an existing file as it was, unless the error says otherwise.
+    /// published file. A failed save leaves no new file, and an existing file as it was, unless the error says
+    /// otherwise.
     /// </summary>
-    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its end, and stays open.</param>
+    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its
+    /// end, and stays open.</param>
     /// <param name="storage">The storage that gets the backup.</param>
     /// <param name="name">The name of the new backup, without a slash.</param>
-    /// <param name="options">Whether to encrypt, and whether to replace an existing file. By default, neither is done.</param>
+    /// <param name="options">Whether to encrypt, and whether to replace an existing file. By default, neither is
+    /// done.</param>
     /// <param name="cancellationToken">Cancels the save, and removes what was written.</param>
     /// <returns>What the saved backup contains, and its hash.</returns>
     /// <exception cref="LoomException">
@@ -87,12 +92,16 @@ public static partial class LoomBackup
     /// Copies a backup to a stream, such as a pipe or an HTTP response, and verifies it on the way. It writes no file.
     /// If it throws, discard what the destination has received.
     /// </summary>
-    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its end, and stays open.</param>
-    /// <param name="destination">Receives the backup. It is flushed and stays open; making it durable is up to the caller.</param>
-    /// <param name="keys">The keys of which the newest encrypts the copy, or null for a copy that is not encrypted.</param>
+    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its
+    /// end, and stays open.</param>
+    /// <param name="destination">Receives the backup. It is flushed and stays open; making it durable is up to the
+    /// caller.</param>
+    /// <param name="keys">The keys of which the newest encrypts the copy, or null for a copy that is not
+    /// encrypted.</param>
     /// <param name="cancellationToken">Cancels the copy.</param>
     /// <returns>What the backup contains. The report's path is "-".</returns>
-    /// <exception cref="LoomException"><see cref="LoomErrorCode.Corruption"/> if the source is not a whole backup.</exception>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Corruption"/> if the source is not a whole
+    /// backup.</exception>
     /// <exception cref="IOException">The source broke off, or the destination cannot be written.</exception>
     public static Task<LoomBackupReport> CopyAsync(
         Stream source,
@@ -108,9 +117,12 @@ public static partial class LoomBackup
         return Task.Run(() => BackupCopy.RunAsync(source, destination, keys, cancellationToken), cancellationToken);
     }
 
-    /// <summary>Lists the backups in a folder, oldest first. It reads only the start of each file, and verifies none.</summary>
+    /// <summary>
+    /// Lists the backups in a folder, oldest first. It reads only the start of each file, and verifies none.
+    /// </summary>
     /// <param name="directory">The path of the folder.</param>
-    /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups that were saved by hand.</param>
+    /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups
+    /// that were saved by hand.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <returns>The scheduled backups of all members, and all other files that begin as a backup does.</returns>
     /// <exception cref="IOException">The place, or a backup in it, cannot be read.</exception>
@@ -124,9 +136,12 @@ public static partial class LoomBackup
         return ListAsync(new BackupFolder(directory), keys, cancellationToken);
     }
 
-    /// <summary>Lists the backups in a storage, oldest first. It reads only the start of each file, and verifies none.</summary>
+    /// <summary>
+    /// Lists the backups in a storage, oldest first. It reads only the start of each file, and verifies none.
+    /// </summary>
     /// <param name="storage">The storage to list.</param>
-    /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups that were saved by hand.</param>
+    /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups
+    /// that were saved by hand.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <returns>The scheduled backups of all members, and all other files that begin as a backup does.</returns>
     /// <exception cref="IOException">The place, or a backup in it, cannot be read.</exception>
@@ -140,14 +155,18 @@ public static partial class LoomBackup
         return await BackupListing.OfAsync(new GuardedStorage(storage), keys, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Reads a backup file once, and checks every checksum and every record in it. It writes nothing.</summary>
+    /// <summary>
+    /// Reads a backup file once, and checks every checksum and every record in it. It writes nothing.
+    /// </summary>
     /// <param name="path">The path of the backup file.</param>
-    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not
+    /// encrypted.</param>
     /// <param name="cancellationToken">Cancels the reading.</param>
     /// <returns>What the backup contains.</returns>
     /// <exception cref="LoomException">
-    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
-    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed.
+    /// <see cref="LoomErrorCode.CannotOpen"/> if the keys do not fit, if keys are given for a backup that is not
+    /// encrypted, or if a newer version of Loom made it.
     /// </exception>
     /// <exception cref="IOException">The backup cannot be read.</exception>
     public static Task<LoomBackupReport> VerifyAsync(
@@ -159,12 +178,14 @@ public static partial class LoomBackup
     /// <summary>Downloads a backup once, and checks every checksum and every record in it. It writes nothing.</summary>
     /// <param name="storage">The storage that has the backup.</param>
     /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
-    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not
+    /// encrypted.</param>
     /// <param name="cancellationToken">Cancels the reading.</param>
     /// <returns>What the backup contains.</returns>
     /// <exception cref="LoomException">
-    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
-    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed.
+    /// <see cref="LoomErrorCode.CannotOpen"/> if the keys do not fit, if keys are given for a backup that is not
+    /// encrypted, or if a newer version of Loom made it.
     /// </exception>
     /// <exception cref="IOException">The backup cannot be read.</exception>
     public static async Task<LoomBackupReport> VerifyAsync(
@@ -181,17 +202,20 @@ public static partial class LoomBackup
     }
 
     /// <summary>
-    /// Verifies a backup file, and then restores it in memory to prove that a restore would work. It reads the file twice,
-    /// writes nothing, and needs the memory of one index of all keys. Every scheduled backup is tested like this.
+    /// Verifies a backup file, and then restores it in memory to prove that a restore would work. It reads the file
+    /// twice, writes nothing, and needs the memory of one index of all keys. Every scheduled backup is tested like
+    /// this.
     /// </summary>
     /// <param name="path">The path of the backup file.</param>
-    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not
+    /// encrypted.</param>
     /// <param name="cancellationToken">Cancels the reading.</param>
     /// <returns>What the backup contains.</returns>
     /// <exception cref="LoomException">
-    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
-    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
-    /// <see cref="LoomErrorCode.EmptyBackup"/> if the backup is intact but contains no key.
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed.
+    /// <see cref="LoomErrorCode.CannotOpen"/> if the keys do not fit, if keys are given for a backup that is not
+    /// encrypted, or if a newer version of Loom made it. <see cref="LoomErrorCode.EmptyBackup"/> if the backup is
+    /// intact but contains no key.
     /// </exception>
     /// <exception cref="IOException">The backup cannot be read.</exception>
     public static Task<LoomBackupReport> TestRestoreAsync(
@@ -201,18 +225,20 @@ public static partial class LoomBackup
     ) => TestRestoreAsync(BackupFolder.Anywhere, path, keys, cancellationToken);
 
     /// <summary>
-    /// Verifies a backup in a storage, and then restores it in memory to prove that a restore would work. It downloads the
-    /// backup twice, writes nothing, and needs the memory of one index of all keys.
+    /// Verifies a backup in a storage, and then restores it in memory to prove that a restore would work. It downloads
+    /// the backup twice, writes nothing, and needs the memory of one index of all keys.
     /// </summary>
     /// <param name="storage">The storage that has the backup.</param>
     /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
-    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not
+    /// encrypted.</param>
     /// <param name="cancellationToken">Cancels the reading.</param>
     /// <returns>What the backup contains.</returns>
     /// <exception cref="LoomException">
-    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
-    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
-    /// <see cref="LoomErrorCode.EmptyBackup"/> if the backup is intact but contains no key.
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed.
+    /// <see cref="LoomErrorCode.CannotOpen"/> if the keys do not fit, if keys are given for a backup that is not
+    /// encrypted, or if a newer version of Loom made it. <see cref="LoomErrorCode.EmptyBackup"/> if the backup is
+    /// intact but contains no key.
     /// </exception>
     /// <exception cref="IOException">The backup cannot be read.</exception>
     public static async Task<LoomBackupReport> TestRestoreAsync(
@@ -244,7 +270,10 @@ public static partial class LoomBackup
         return new GuardedStorage(storage).SourceOf(name);
     }
 
-    /// <summary>A storage that does not replace a leftover file would return an intact backup, but an older one.</summary>
+    /// <summary>
+    /// Verifies a backup that was just written, and checks by its hash that it is that very backup. A storage that
+    /// fails to replace a leftover file would return an intact backup, but an older one.
+    /// </summary>
     private static async Task<LoomBackupReport> VerifyWrittenAsync(
         BackupSource part,
         LoomBackupKeys? keys,

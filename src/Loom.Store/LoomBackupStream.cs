@@ -7,18 +7,21 @@ using Loom.Store.State;
 namespace Loom.Administration;
 
 /// <summary>
-/// A backup of a replica, to be read once from begin to end: an archive (docs/contribute/data-files.md) of the state at
-/// <see cref="Revision"/>. It is made while it is read, one chunk in memory at a time, and the replica goes on
-/// meanwhile. It keeps history that compaction would free, for ten minutes at most, and one of two places: dispose of
-/// it soon. What was read of one that was not read to its end is no backup.
+/// A forward-only stream of a backup: an archive of the replica's state at <see cref="Revision"/> (see
+/// docs/contribute/data-files.md).
 /// </summary>
+/// <remarks>
+/// The archive is produced while it is read, with one chunk in memory at a time, and the replica keeps serving. It is a
+/// valid backup only if it is read to its end. Dispose of the stream soon: it keeps compaction from freeing history for
+/// up to ten minutes, and only two can be open at a time.
+/// </remarks>
 internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStream
 {
     private readonly BackupWriter writer = new(snapshot);
     private ReadOnlyMemory<byte> piece;
     private long position;
 
-    /// <summary>The revision of the state.</summary>
+    /// <summary>The revision of the state that is backed up.</summary>
     public Revision Revision { get; } = new Revision(StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
 
     /// <summary>Roughly how long the archive will be, in bytes.</summary>
@@ -30,8 +33,9 @@ internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStrea
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
-    /// <exception cref="LoomException">The state cannot be read on: it was captured too long ago, the member closes, or
-    /// a record is damaged.</exception>
+    /// <summary>Reads the next bytes of the archive.</summary>
+    /// <exception cref="LoomException">The state was captured too long ago, the member is closing, or a record is
+    /// damaged.</exception>
     public override int Read(Span<byte> buffer)
     {
         Advance();
@@ -41,9 +45,9 @@ internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStrea
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    /// <remarks>
-    /// Reading the records may wait for a disk: that happens on the thread pool, not on the caller's thread.
-    /// </remarks>
+    /// <summary>
+    /// Reads the next bytes of the archive. The records are read on the thread pool, because that may wait for a disk.
+    /// </summary>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();

@@ -9,7 +9,7 @@ using Loom.Store.Replica;
 
 namespace Loom.Administration;
 
-/// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
+/// <summary>Implements <see cref="ILoomCluster"/> for one caller.</summary>
 internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 {
     public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(access.Replica.Status.Configuration);
@@ -23,8 +23,12 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         }
     }
 
-    /// <summary>Asks the members for facts that are not in the store, such as their disks, and responds to their requests.</summary>
-    /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
+    /// <summary>
+    /// The RPC channel by which members ask each other for facts that are not in the store, such as the state of their
+    /// disks.
+    /// </summary>
+    /// <exception cref="LoomException">PermissionDenied, if authentication is enabled and the caller is not
+    /// root.</exception>
     public MemberRpc Rpc
     {
         get
@@ -131,7 +135,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         SettingRequest request = new(name, value, access.Replica.Options);
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
 
-        // The result names the value before, so this replica must know the newest.
+        // The result reports the previous value, so this replica must be up to date.
         await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
         LoomStatus before = access.Replica.Status;
         MembershipChange change = request.ChangeOf(before.Configuration, acceptRisk);
@@ -182,7 +186,10 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         await access.Replica.TransferLeadershipAsync(target, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>The leader checks only the members before it raises the feature level: it does not know the observers (O7).</summary>
+    /// <summary>
+    /// Refuses to raise the feature level while an observer runs an older version. The leader does not know the
+    /// observers, so its own check covers only the members (rule O7).
+    /// </summary>
     private async ValueTask RequireObserversFollowAsync(MembershipChange change, CancellationToken cancellationToken)
     {
         if (change.Setting is not (ClusterSettings.Level, _))
@@ -213,7 +220,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         access.ThrowIfClosed();
         if (!access.Trusts)
         {
-            // It needs a quorum anyway, so who was root a moment ago is no more, also where that is not applied yet.
+            // These calls need a quorum anyway. So catch up first, and refuse a user who has just lost the role root.
             await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
             await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
         }

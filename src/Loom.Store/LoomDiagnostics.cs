@@ -2,7 +2,7 @@ using Loom.Store.Access;
 
 namespace Loom.Administration;
 
-/// <summary>The calls of <see cref="ILoomDiagnostics"/> for one caller.</summary>
+/// <summary>Implements <see cref="ILoomDiagnostics"/> for one caller.</summary>
 internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
 {
     public async Task<IReadOnlyList<LoomEvent>> GetEventsAsync(

@@ -8,7 +8,7 @@ using Loom.Store.Watch;
 
 namespace Loom.Administration;
 
-/// <summary>What <c>loom import</c> asks of a member. The caller must be root.</summary>
+/// <summary>The calls that <c>loom import</c> makes on a member. The caller must be root.</summary>
 internal sealed class LoomImport(CallerAccess access)
 {
     private const int KeyPageBytes = 1 << 20;
@@ -19,7 +19,7 @@ internal sealed class LoomImport(CallerAccess access)
 
     private StoreReplica Replica => access.Replica;
 
-    /// <summary>The state with all steps that were acknowledged.</summary>
+    /// <summary>Returns the state after a read barrier, so that it includes every acknowledged step.</summary>
     public async ValueTask<StateGeneration> StateAsync(CancellationToken cancellationToken)
     {
         await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
@@ -29,7 +29,8 @@ internal sealed class LoomImport(CallerAccess access)
     }
 
     /// <summary>
-    /// Applies one step. A repeated last step succeeds for any caller: the first one may have enabled authentication.
+    /// Applies one step of an import. A retry of the last step succeeds for any caller, because the first attempt may
+    /// have enabled authentication.
     /// </summary>
     public async ValueTask ApplyAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
@@ -48,7 +49,7 @@ internal sealed class LoomImport(CallerAccess access)
         }
     }
 
-    /// <summary>A page of the live keys above a key. Empty: there are no more.</summary>
+    /// <summary>Returns the next page of live keys after a key. The list is empty if there are no more.</summary>
     public async ValueTask<List<byte[]>> KeysAsync(ReadOnlyMemory<byte> after, CancellationToken cancellationToken)
     {
         StateGeneration state = await StateAsync(cancellationToken).ConfigureAwait(false);
@@ -57,7 +58,10 @@ internal sealed class LoomImport(CallerAccess access)
         return page.Keys;
     }
 
-    /// <summary>The stored records above a revision, added to a sum of 0 as <see cref="HistoryHash"/> adds them.</summary>
+    /// <summary>
+    /// Returns a checksum of the records above a revision. It starts from 0, and adds them as <see cref="HistoryHash"/>
+    /// does.
+    /// </summary>
     public async ValueTask<uint> HashAboveAsync(long revision, CancellationToken cancellationToken)
     {
         StateGeneration state = await StateAsync(cancellationToken).ConfigureAwait(false);

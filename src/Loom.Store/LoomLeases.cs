@@ -9,14 +9,14 @@ using Loom.Store.State;
 
 namespace Loom;
 
-/// <summary>The calls of <see cref="ILoomLeases"/> for one caller.</summary>
+/// <summary>Implements <see cref="ILoomLeases"/> for one caller.</summary>
 internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
 {
     private readonly LoomStateMachine machine = access.Replica.Machine;
     private readonly LeaseRenewals renewals = access.Replica.Renewals;
 
-    // A lease lives at least one and a half election timeouts, as etcd's.
-    private readonly long leastSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
+    // As in etcd, a lease lives at least one and a half election timeouts.
+    private readonly long minSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
 
     public Task<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
@@ -31,7 +31,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         CancellationToken cancellationToken
     )
     {
-        long seconds = Math.Max(leastSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
+        long seconds = Math.Max(minSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
         while (true)
         {
             long chosen = id != LeaseId.None ? id.Number : LeaseIds.Draw();
@@ -48,7 +48,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists && id == LeaseId.None)
             {
-                // One of 2^63 was taken: the next will not be.
+                // The random id was taken. With 2^63 ids, the next one will be free.
             }
         }
     }
@@ -68,7 +68,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             return renewals.RenewAsync(null, id.Number, cancellationToken);
         }
 
-        // To renew is a use of the token, if it is good.
+        // A renewal counts as a use of the caller's token, if that is valid.
         AuthState auth = access.Auth.State;
         string caller = access.NameIn(auth) ?? "";
         return caller.Length > 0 || !auth.IsEnabled || Exists(id.Number)
@@ -120,8 +120,8 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         _ = machine.ServingKeys;
 
-        // The list is of one moment, and read while the applier goes on. Then the leases are checked one by one, by the
-        // keys that each has at that time, and the lock is released after each.
+        // The list is a copy from one moment, so the applier can go on. Rights are then checked lease by lease, against
+        // the keys that each has at that time, and the applier's lock is released after each.
         access.RequireUser();
         (AllLeases all, long revision) = machine.ReadLeases(static (leases, revision) => (leases.All(), revision));
         access.Require(machine.ServingKeys.Auth.State, (auth, user) =>
@@ -133,8 +133,8 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     private bool Exists(long id) => machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease _));
 
     /// <summary>
-    /// A caller who is not known names a lease that is not known here. It may have been granted a moment ago elsewhere.
-    /// If not, the response costs the log nothing.
+    /// Handles an unidentified caller who names a lease that this replica does not know. The lease may just have been
+    /// granted elsewhere, so catch up first. If it still does not exist, the response needs no log entry.
     /// </summary>
     private async Task<LeaseRenewal> RenewUnknownAsync(LeaseId id, CancellationToken cancellationToken)
     {
@@ -145,7 +145,8 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     }
 
     /// <summary>
-    /// Leases tell of the keys that are attached to them: who asks must be allowed to read all of those.
+    /// Returns whether the caller may read the keys of all these leases. Listing needs that, because a lease reveals
+    /// something about its keys.
     /// </summary>
     private bool MayReadKeys(AllLeases leases, PermissionRanges ranges) =>
         leases.InOrder.All(lease => ((ILeaseKeys)machine).MayReadKeys(lease.Id, ranges));

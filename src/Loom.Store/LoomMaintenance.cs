@@ -9,7 +9,7 @@ using Loom.Store.Replica;
 
 namespace Loom.Administration;
 
-/// <summary>The maintenance calls of one caller.</summary>
+/// <summary>Implements <see cref="ILoomMaintenance"/> for one caller.</summary>
 internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 {
     private static readonly TimeSpan EraseTimeout = TimeSpan.FromMinutes(10);
@@ -62,7 +62,8 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
     {
         await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
 
-        // The newest revision may be the delete itself, which a compaction would keep. So the erase needs a later one.
+        // The newest revision may be the delete itself, which a compaction would keep. So write a key, to get a later
+        // revision.
         string date = access.Replica.Time.GetUtcNow().ToString("O", CultureInfo.InvariantCulture);
         PutCommand mark = new(
             new PutOperation(Encoding.ASCII.GetBytes(EraseTarget.DateKey), Encoding.ASCII.GetBytes(date))
@@ -135,8 +136,8 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
     }
 
     /// <summary>
-    /// Waits until this replica's index has let go of what was compacted. <see cref="IndexTrimming"/> trims as well: the
-    /// machine's lock keeps the steps apart. A snapshot that is being read holds both up.
+    /// Trims this replica's index until the compacted versions are gone. <see cref="IndexTrimming"/> does the same in
+    /// the background, and the applier's lock keeps their steps apart. A snapshot that is being read pauses both.
     /// </summary>
     private async ValueTask TrimAsync(Revision revision, CancellationToken cancellationToken)
     {
@@ -145,18 +146,19 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
         {
             replica.ThrowIfClosed();
             cancellationToken.ThrowIfCancellationRequested();
-            await (
-                replica.Machine.Trimming.Step(IndexTrimming.StepKeys)
-                    ? Task.CompletedTask
-                    : Task.Delay(TrimPause, cancellationToken)
-            ).ConfigureAwait(false);
+            bool hasMore = replica.Machine.Trimming.Step(IndexTrimming.StepKeys);
+            if (!hasMore)
+            {
+                await Task.Delay(TrimPause, cancellationToken).ConfigureAwait(false);
+            }
+
             await Task.Yield();
         }
     }
 
     /// <summary>
-    /// With a quorum, the caller is authorized by the newest users and roles. A member that is alone uses those that
-    /// it has, because a backup must still be possible.
+    /// Passes a read barrier if there is a quorum, so that the caller is authorized by the newest users and roles.
+    /// Without a quorum the member uses those that it has, because a backup must still be possible.
     /// </summary>
     private async ValueTask CatchUpAsync(CancellationToken cancellationToken)
     {

@@ -32,24 +32,27 @@ public sealed record LoomRestoreReport
     /// <summary>The epoch of the new cluster, which is one higher than the backup's.</summary>
     public required long Epoch { get; init; }
 
-    /// <summary>The number of versions of keys that the new cluster stores. After a revision bump, that is one for each key.</summary>
+    /// <summary>
+    /// The number of versions of keys that the new cluster stores. After a revision bump, that is one for each key.
+    /// </summary>
     public required long RecordCount { get; init; }
 
     /// <summary>
-    /// Whether the new cluster has the same cluster token as the backup's cluster. If so, the old members must stay stopped: a member that is
-    /// started with an empty directory cannot always tell the two clusters apart.
+    /// Whether the new cluster has the same cluster token as the backup's cluster. If so, the old members must stay
+    /// stopped: a member that is started with an empty directory cannot always tell the two clusters apart.
     /// </summary>
     public bool ReusesClusterToken { get; init; }
 
     /// <summary>
-    /// The settings that the new cluster keeps of the backup. At its first start, a value on which the options of all voters
-    /// agree replaces one, unless it is the default. The placement goal is "majority" if all voters are in one datacenter.
+    /// The settings that the new cluster keeps of the backup. At its first start, a value on which the options of all
+    /// voters agree replaces one, unless it is the default. The placement goal is "majority" if all voters are in one
+    /// datacenter.
     /// </summary>
     public IReadOnlyList<ClusterSetting> Settings { get; init; } = [];
 
     internal string SettingsText => string.Join(", ", Settings.Select(one => $"{one.Name} '{one.Value}'"));
 
-    /// <summary>What the operator may not expect of the new cluster.</summary>
+    /// <summary>Returns a warning for each way in which the new cluster may surprise the operator.</summary>
     internal IEnumerable<string> Warnings()
     {
         if (Backup.KeyCount == 0)

@@ -1,6 +1,6 @@
 namespace Loom;
 
-// In a file of its own, because the simulator compiles this class without the files and threads that opening needs.
+// Opening is in its own file, because the simulator compiles this class without the files and threads that it needs.
 public sealed partial class LoomStore
 {
     /// <summary>

@@ -7,8 +7,9 @@ using Loom.Store.State;
 
 namespace Loom;
 
-// Reads of the local replica, after a wait for what the consistency promises. Inside the function of a transaction,
-// they go through that transaction and wait for nothing: its commit finds a stale read out (X2).
+// Each read waits until the local replica has the requested consistency, and then reads that replica. Inside the
+// function of a transaction, reads go through the transaction and do not wait, because its commit detects a stale read
+// (rule X2).
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
@@ -16,10 +17,13 @@ public sealed partial class LoomStore
     {
         CallerAccess caller = AccessForGet(key);
 
-        // To check a caller, the revision of what was read must be known: a range tells it.
-        return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
-            : Range(new RangeQuery(KeyRange.Single(key))).KeyValues is [{ } pair] ? pair
-            : null;
+        if (caller.Trusts && TransactionReads.Current is null)
+        {
+            return caller.Replica.Reads.Get(key);
+        }
+
+        // Checking a caller's rights needs the revision of the read, which only a range returns.
+        return Range(new RangeQuery(KeyRange.Single(key))).KeyValues is [{ } pair] ? pair : null;
     }
 
     /// <inheritdoc/>
@@ -32,10 +36,10 @@ public sealed partial class LoomStore
         {
             modRevision = new Revision(caller.Replica.Reads.CopyValue(key.Span, value));
         }
-        else if (Get(key) is { } judged)
+        else if (Get(key) is { } pair)
         {
-            value.Write(judged.Value.Span);
-            modRevision = judged.ModRevision;
+            value.Write(pair.Value.Span);
+            modRevision = pair.ModRevision;
         }
 
         return modRevision != default;
@@ -76,9 +80,10 @@ public sealed partial class LoomStore
             query,
             static (access, auth, query) => access.RequireRead(auth, query.Range),
             static (reads, query) =>
-                reads.Range(query, out RangeResult? result) is var refusal && refusal == 0
-                    ? result!
-                    : throw Refusals.ToException(refusal),
+            {
+                LoomErrorCode refusal = reads.Range(query, out RangeResult? result);
+                return refusal == 0 ? result! : throw Refusals.ToException(refusal);
+            },
             static result => result.Revision
         );
     }
@@ -118,8 +123,8 @@ public sealed partial class LoomStore
     internal ValueTask ConfirmAsync(CancellationToken cancellationToken) => Replica.ConfirmAsync(cancellationToken);
 
     /// <summary>
-    /// A read for a caller (A2). It is checked before, and by the newest users and roles after. It begins again where
-    /// those were not in force yet at the revision that was read.
+    /// Runs a read, and checks the caller's rights before it and again after it, by the newest users and roles. If
+    /// those were not yet in force at the revision that was read, the read is repeated (rule A2).
     /// </summary>
     private TResult Read<TQuery, TResult>(
         TQuery query,
@@ -131,13 +136,13 @@ public sealed partial class LoomStore
         CallerAccess caller = Access;
         for (int tries = 1; ; tries++)
         {
-            PublishedAuth judged = caller.Auth;
-            require(caller, judged.State, query);
+            PublishedAuth before = caller.Auth;
+            require(caller, before.State, query);
             TResult result = read(caller.Replica.Reads, query);
 
-            // Users may have changed while it was read: the newest ones check what it is now.
+            // Users or roles may have changed during the read, so check again by the newest ones.
             PublishedAuth newest = caller.Auth;
-            if (!ReferenceEquals(newest, judged))
+            if (!ReferenceEquals(newest, before))
             {
                 require(caller, newest.State, query);
             }
@@ -149,7 +154,7 @@ public sealed partial class LoomStore
         }
     }
 
-    /// <summary>Throws if the store is closed, or the key is not valid.</summary>
+    /// <summary>Returns the caller's access for a get. Throws if the store is closed or the key is not valid.</summary>
     private CallerAccess AccessForGet(ReadOnlyMemory<byte> key)
     {
         CallerAccess caller = Access;

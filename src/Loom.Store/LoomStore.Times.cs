@@ -2,7 +2,7 @@ using Loom.Store.State;
 
 namespace Loom;
 
-// From a time to a revision, and back (T7).
+// Translates a time into a revision, and back (rule T7).
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
@@ -18,7 +18,7 @@ public sealed partial class LoomStore
             return new Revision(revision);
         }
 
-        // The next whole second, so that a person can use the time as it is written.
+        // Round up to a whole second, so that a person can use the time just as it is printed.
         string begin = oldest is { } date
             ? $"It begins at {DateTimeOffset.FromUnixTimeSeconds((date + 999) / 1000):s}Z. Use that time or a later one, or a backup."
             : "It has no write with a known time.";

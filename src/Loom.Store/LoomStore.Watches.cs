@@ -6,7 +6,7 @@ using Loom.Store.Transactions;
 
 namespace Loom;
 
-// Watches of what this replica applies.
+// Watches deliver the changes that this replica applies.
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
@@ -26,7 +26,7 @@ public sealed partial class LoomStore
             throw TransactionErrors.Unprotected("a watch");
         }
 
-        // What comes after the call belongs to it, whenever its reader begins to read.
+        // Fix the start now, so that the watch has every change after this call, however late its reader starts.
         query = query with { History = query.History ?? Replica.Machine.History };
         long now = Replica.Machine.ServingKeys.Revision;
         return ReadAsync(
@@ -36,8 +36,8 @@ public sealed partial class LoomStore
     }
 
     /// <summary>
-    /// A stream for many watches with one reader. It costs a watch less than
-    /// <see cref="WatchAsync(WatchQuery, CancellationToken)"/> does; the promises are the same.
+    /// Opens a stream for many watches with one reader. It is cheaper per watch than
+    /// <see cref="WatchAsync(WatchQuery, CancellationToken)"/>, and has the same guarantees.
     /// </summary>
     internal LoomWatchStream OpenWatches()
     {
@@ -60,7 +60,7 @@ public sealed partial class LoomStore
         await using LoomWatchStream stream = OpenWatches();
         stream.Add(0, query);
 
-        // From here on, the end of the history ends the watch.
+        // From now on the end of the history also ends the watch. But the history may have ended before.
         if (query.History!.HasEnded)
         {
             throw query.History.WatchEnd(Replica.Machine.Current.CompactRevision);

@@ -6,7 +6,8 @@ using Loom.Store.Reads;
 
 namespace Loom;
 
-// Writes: each becomes a command, and the result of the state machine a response.
+// Each write becomes a command for the log, and the state machine's result becomes its response. If only a retry has
+// confirmed the write, that result is gone, and the response is built from the outcome that the session has kept.
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
@@ -16,7 +17,7 @@ public sealed partial class LoomStore
         LeaseId lease = default,
         CancellationToken cancellationToken = default
     ) =>
-        // A pooled method behind a plain task takes a third of the memory of an ordinary asynchronous method.
+        // A pooled method behind a plain task allocates a third of what an ordinary async method does.
         PutPooledAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).AsTask();
 
     /// <inheritdoc/>
@@ -110,9 +111,10 @@ public sealed partial class LoomStore
             transaction,
             static (access, auth, transaction) => access.RequireRead(auth, transaction),
             static (reads, transaction) =>
-                reads.Transact(transaction, out TransactionResult? result) is var refusal && refusal == 0
-                    ? result!
-                    : throw Refusals.ToException(refusal),
+            {
+                LoomErrorCode refusal = reads.Transact(transaction, out TransactionResult? result);
+                return refusal == 0 ? result! : throw Refusals.ToException(refusal);
+            },
             static result => result.Revision
         );
 }

@@ -8,8 +8,8 @@ using Loom.Store.State;
 
 namespace Loom;
 
-// Each call asks CallerAccess whether the caller may make it, and then StoreReplica to do it. The other parts of this
-// class have the calls by subject. The store of another identity (As) is one more LoomStore over the same replica.
+// Each call asks CallerAccess whether the caller may make it, and then has StoreReplica carry it out. The other files
+// of this class have the calls by subject. As(identity) returns another LoomStore over the same replica.
 
 /// <summary>
 /// A replica of the store inside this process: a full copy of the data, and a member or an observer of its cluster. Get
@@ -19,7 +19,7 @@ namespace Loom;
 /// seconds. <see cref="LoomOptions.LeaveOnStop"/> adds to that time.</remarks>
 public sealed partial class LoomStore : ILoomReplica
 {
-    // Null only in a host that made the store for its services and has not opened the replica yet.
+    // This is null only while a host has created the store for its services, but has not opened the replica yet.
     private CallerAccess? access;
     private LoomLeases? leases;
     private LoomAuth? auth;
@@ -28,12 +28,12 @@ public sealed partial class LoomStore : ILoomReplica
     private string? awaited;
 
     /// <summary>
-    /// A store for the services of a host, which are made before the replica is opened. Until <see cref="Open"/> each
-    /// call says so.
+    /// Creates a store without a replica, for the services of a host, which are constructed before the replica is
+    /// opened. Until <see cref="Open"/>, calls fail with an error that says so.
     /// </summary>
     internal LoomStore() { }
 
-    /// <summary>The store of the embedding process, which closes the replica.</summary>
+    /// <summary>Creates the store of the embedding process. Disposing of it closes the replica.</summary>
     internal LoomStore(StoreReplica replica)
         : this(new CallerAccess(replica)) { }
 
@@ -63,27 +63,35 @@ public sealed partial class LoomStore : ILoomReplica
     /// <inheritdoc/>
     public JsonSerializerOptions? JsonOptions => JsonOfHost is { } host ? host.Value : Replica.Options.JsonOptions;
 
-    /// <summary>The JSON options of a host. Its services may make maps before the replica opens, or on that of a test.</summary>
+    /// <summary>
+    /// The JSON options of a host. They are kept here because its services may create maps before the replica opens, or
+    /// on the replica of a test.
+    /// </summary>
     internal Lazy<JsonSerializerOptions?>? JsonOfHost { get; init; }
 
-    /// <summary>The clock that the replica will have: the services of a host may ask for it when they are made.</summary>
+    /// <summary>
+    /// The clock to use before the replica is open, which later follows the replica's. The services of a host may ask
+    /// for it when they are constructed.
+    /// </summary>
     internal TimeProvider TimeBeforeOpen
     {
         get => field ??= new StoreTime(() => (Volatile.Read(ref access)?.Replica.Time as StoreTime)?.Date);
         set;
     }
 
-    /// <summary>Whether there is a replica to call. Once open, a store stays so, also when it is closed.</summary>
+    /// <summary>True once the store has a replica. It stays true after the store is closed.</summary>
     internal bool IsOpen => Volatile.Read(ref access) is not null;
 
-    /// <summary>What the host of this store waits for before it is ready; null: nothing.</summary>
+    /// <summary>
+    /// A description of what the store's host still waits for before it is ready, or null if nothing.
+    /// </summary>
     internal string? Awaited
     {
         get => Volatile.Read(ref awaited);
         set => Volatile.Write(ref awaited, value);
     }
 
-    /// <summary>What all callers share.</summary>
+    /// <summary>The replica, which the stores of all identities share.</summary>
     internal StoreReplica Replica => Access.Replica;
 
     internal LoomImport Import => new(Access);
@@ -131,23 +139,30 @@ public sealed partial class LoomStore : ILoomReplica
         return new LoomStore(Access.As(identity)) { JsonOfHost = JsonOfHost };
     }
 
-    /// <summary>The same caller's store for one write in the session of a client. Dispose of neither.</summary>
+    /// <summary>
+    /// Returns a store of the same caller for one write in the session of a client. Do not dispose of either store.
+    /// </summary>
     internal LoomStore For(ClientWrite write) => new(Access.For(write));
 
     (string Name, long Rights)? ILoomStore.FindUser()
     {
         AuthState users = Access.Auth.State;
-        return (users.IsEnabled ? Access.NameIn(users) : "") is { } name ? (name, users.Revision) : null;
+        string? name = users.IsEnabled ? Access.NameIn(users) : "";
+        return name is not null ? (name, users.Revision) : null;
     }
 
-    /// <summary>Gives its replica to a store that was made without one.</summary>
+    /// <summary>Attaches the replica to a store that was created without one.</summary>
     internal void Open(StoreReplica replica) => Volatile.Write(ref access, new CallerAccess(replica));
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() =>
-        // The store of another identity owns nothing.
-        Volatile.Read(ref access)
-            is { Trusts: true } own
-            ? own.Replica.DisposeAsync()
-            : ValueTask.CompletedTask;
+    public ValueTask DisposeAsync()
+    {
+        // Only the store of the embedding process owns the replica. That of another identity has nothing to close.
+        if (Volatile.Read(ref access) is { Trusts: true } own)
+        {
+            return own.Replica.DisposeAsync();
+        }
+
+        return ValueTask.CompletedTask;
+    }
 }

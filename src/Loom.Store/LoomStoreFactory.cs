@@ -24,14 +24,17 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom;
 
 /// <summary>
-/// Opens the replica of a store: the machine, its records on FASTER in <c>DataDirectory/records</c> (the newest checkpoint;
-/// what came after it is replayed from the log), and the node.
-/// The records are opened by the machine, which the node opens after it has locked the directory: a second process must
-/// not touch the files of the first.
+/// Opens the replica of a store: the state machine, its records in <c>DataDirectory/records</c>, and the Raft node.
 /// </summary>
+/// <remarks>
+/// The records are opened at their newest checkpoint, and later entries are replayed from the log. The node first locks
+/// the directory, and only then opens the machine and with it the records, so that a second process never touches the
+/// files of the first.
+/// </remarks>
 internal static class LoomStoreFactory
 {
-    // An applier that pauses for less has found space, or takes less in at a time.
+    // How long an open waits for a paused applier. After a shorter pause, the applier has found space or applies fewer
+    // entries at a time.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
@@ -44,7 +47,11 @@ internal static class LoomStoreFactory
         LoomOptions copy = options.Copy();
         Check(copy);
         ObserverDirectory? scratch = ScratchOf(copy);
-        copy.DataDirectory = scratch?.Folder ?? copy.DataDirectory;
+        if (scratch is not null)
+        {
+            copy.DataDirectory = scratch.Folder;
+        }
+
         EventJournal journal = EventKeeper.Begin();
         copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
         RaftNode? node = null;
@@ -77,7 +84,7 @@ internal static class LoomStoreFactory
             node = await RaftNode.OpenAsync(raft, machine, cancellationToken).ConfigureAwait(false);
             RecordRpc.Serve(node.Rpc, machine);
 
-            // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
+            // Only now is the directory locked and final, because a damaged one has been moved aside.
             events = new EventKeeper(journal, node, copy);
             await WaitUntilReplayedAsync(node, cancellationToken).ConfigureAwait(false);
             if (scratch is null && copy.InitialCluster.Count <= 1 && IsAlone(node))
@@ -121,11 +128,11 @@ internal static class LoomStoreFactory
                 await node.DisposeAsync().ConfigureAwait(false);
             }
 
-            // A machine that did not open is not closed.
+            // The node does not close a machine that never opened, so close its audit files here.
             machine.Audit?.Files.Dispose();
             scratch?.Dispose();
 
-            // The node has closed the machine, and with it the records, unless its applier hangs: then they stay.
+            // The node has closed the machine and its records. If the applier hangs, the records stay open.
             if (FileFailure(exception) is { } cause)
             {
                 throw new LoomException(
@@ -145,7 +152,8 @@ internal static class LoomStoreFactory
         }
     }
 
-    /// <exception cref="LoomException">CannotOpen: the message names all faults of the options.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="LoomException">CannotOpen, with a message that names all faults of the options.</exception>
     public static void Check(LoomOptions options)
     {
         List<string> errors = [.. options.Errors(), .. BackupSettings.Errors(options)];
@@ -158,7 +166,7 @@ internal static class LoomStoreFactory
         }
     }
 
-    /// <summary>Null: this replica is a member.</summary>
+    /// <summary>Creates the temporary folder of an observer. Returns null if this replica is a member.</summary>
     private static ObserverDirectory? ScratchOf(LoomOptions options)
     {
         try
@@ -171,7 +179,10 @@ internal static class LoomStoreFactory
         }
     }
 
-    /// <summary>The node has opened these files, and logs their renewals.</summary>
+    /// <summary>
+    /// Starts to monitor the certificates of the peer port, or returns null if that has no TLS. It needs no logger for
+    /// the files, because the node has opened them too and logs their renewals.
+    /// </summary>
     private static CertificateMonitor? MonitorCertificates(LoomOptions options)
     {
         if (options.PeerTls is not { } tls)
@@ -196,13 +207,19 @@ internal static class LoomStoreFactory
         }
     }
 
-    /// <summary>A first member whose directory was emptied has no cluster yet, or is not in the one that it joins.</summary>
+    /// <summary>
+    /// Returns whether this node is the only member of a formed cluster. The options cannot tell: a first member whose
+    /// directory was emptied has no cluster yet, or is not in the one that it joins.
+    /// </summary>
     private static bool IsAlone(RaftNode node) =>
         node.Status is { ClusterId: not 0 } status
         && node.Configuration.Members is [var only]
         && only.Id == status.MemberId;
 
-    /// <summary>The failed file operation that ended an open, also where a thread of the member met it.</summary>
+    /// <summary>
+    /// Returns the file error that made an open fail, also if one of the member's threads has met it, or null if the
+    /// cause was another.
+    /// </summary>
     private static Exception? FileFailure(Exception? failure) =>
         failure switch
         {
@@ -217,7 +234,8 @@ internal static class LoomStoreFactory
         ILogger log = Log(options);
         WatchedDirectory.Warn(options.DataDirectory, log);
 
-        // Before its cluster has formed a member knows only the list.
+        // These checks need the cluster's configuration. Before its cluster has formed, a member knows only its own
+        // list.
         if (
             options.Seeds.Count > 0
             || node.Status.ClusterId == 0
@@ -244,19 +262,22 @@ internal static class LoomStoreFactory
     }
 
     /// <summary>
-    /// It has applied something, and is no newcomer that is still being filled. Asked until it is so once: a member
-    /// that falls behind later, or stands still on a full disk, serves what it has, as stale as it is.
+    /// Returns whether the member has applied something, and is not a learner that is still copying data. It is asked
+    /// only until it is true once: a member that later falls behind, or stops on a full disk, serves what it has,
+    /// however stale.
     /// </summary>
     private static bool HasState(RaftNodeStatus status) =>
         status.AppliedIndex > 0 && status.Role != ReplicaRole.Learner;
 
     /// <summary>
-    /// A member that was here before has applied again what it knew to be committed: a local read never shows the first
-    /// entries of a log that is being replayed.
-    /// The rest comes with the first word of a leader, which may have been heard already: it is not waited for.
-    /// On a full disk it opens with what goes in (S6), once that is no more than a second before: the space of what the
-    /// process before had applied is still taken, and the status says why there is no more.
+    /// Waits until a restarted member has replayed all that it knew to be committed, so that a local read never sees a
+    /// half-replayed log. It does not wait for later entries, which a leader will send or has sent already.
     /// </summary>
+    /// <remarks>
+    /// On a full disk the member opens with as much as fits, once the applier has made no progress for a second
+    /// (rule S6). The space of what the previous process had applied is still reserved, and the status says why no more
+    /// is applied.
+    /// </remarks>
     private static async Task WaitUntilReplayedAsync(RaftNode node, CancellationToken cancellationToken)
     {
         long known = node.RecoveredCommitIndex;
@@ -269,7 +290,8 @@ internal static class LoomStoreFactory
                 waiting.Token
             );
 
-            // Without a source the wait has no end. The open member then says what to do.
+            // If no member can supply a state, this wait would never end. So open anyway, and let the member say what
+            // to do.
             while (
                 await Task.WhenAny(replayed, Task.Delay(Timeout, CancellationToken.None)).ConfigureAwait(false)
                 != replayed
@@ -295,12 +317,12 @@ internal static class LoomStoreFactory
     }
 
     /// <summary>
-    /// A cluster of one is ready when it leads and has applied its whole log: then every call works, and reads miss
-    /// nothing. On a full disk it opens without that, as a member of many does.
+    /// Waits until a cluster of one member leads and has applied its whole log, so that every call works and reads miss
+    /// nothing. On a full disk it opens without that, as a member of a larger cluster does.
     /// </summary>
     private static async Task WaitUntilReadyAsync(RaftNode node, CancellationToken cancellationToken)
     {
-        // A log that pauses cannot take this member's vote for itself.
+        // A paused log cannot store this member's vote for itself, so no leader would come.
         await node.WaitAsync(static status => !status.Leader.IsNone || status.LogPause is not null, cancellationToken)
             .ConfigureAwait(false);
         while (node.Status.LogPause is null)
@@ -312,13 +334,14 @@ internal static class LoomStoreFactory
             }
             catch (RaftException error) when (error.Code == RaftErrorCode.Failed && node.Status.Failure is not null)
             {
-                // Throws, and names the cause, which the response to a read does not.
+                // This call throws with the cause of the failure, which the error of a read does not name.
                 await node.WaitAsync(static _ => false, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftException error)
                 when (error.Code == RaftErrorCode.DeadlineExceeded && !cancellationToken.IsCancellationRequested)
             {
-                // Replaying a long log takes longer than a read may wait; only the caller's token limits an open.
+                // A long replay takes longer than a read may wait, so try again. Only the caller's token limits an
+                // open.
                 if (node.Status.ApplyPause is not null || node.Status.LogPause is not null)
                 {
                     return;
@@ -327,8 +350,9 @@ internal static class LoomStoreFactory
         }
     }
 
-    /// <param name="options">The member's.</param>
-    /// <param name="sources">The other members.</param>
+    /// <summary>Creates the directory of a member's records.</summary>
+    /// <param name="options">The member's options.</param>
+    /// <param name="sources">Returns the other members, from which a damaged record can be fetched.</param>
     internal static RecordDirectory Records(LoomOptions options, Func<IReadOnlyList<CopySource>?> sources)
     {
         ILogger log = Log(options);

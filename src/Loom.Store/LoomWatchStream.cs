@@ -4,17 +4,18 @@ using Loom.Store.Watch;
 
 namespace Loom;
 
-/// <summary>
-/// Many watches with one reader, as one stream of etcd's API has them. Watches may be added and removed from any
-/// thread; one caller at a time reads. A slow reader delays no other: what does not fit into its bounded buffers
-/// is read from the history when it comes to it. Dispose of it, or its watches stay.
-/// </summary>
+/// <summary>Delivers the messages of many watches to one reader, as a stream of etcd's API does.</summary>
+/// <remarks>
+/// Any thread may add and remove watches, but only one caller may read at a time. A slow reader delays no other: what
+/// does not fit into its bounded queues is read from the history later. Dispose of the stream, or its watches stay
+/// open.
+/// </remarks>
 internal sealed class LoomWatchStream(WatchHub hub, Action requireService, CallerWatches? caller = null)
     : IAsyncDisposable,
         IWatcherOwner
 {
-    // Bytes of events that may wait for the reader of one stream, all its watches together; what several of them wait
-    // for is there once, and counts once and a little for each of them.
+    // The max bytes of events that may wait for the reader, for all watches of the stream together. A revision that
+    // several watches wait for is stored once, so it counts once, plus SharedBytes for each further watch.
     private const long MaxHeldBytes = 8 << 20;
     private const long SharedBytes = 64;
 
@@ -37,7 +38,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     private PublishedRevision? lastHeld;
     private bool disposed;
 
-    /// <summary>How many watches it has.</summary>
+    /// <summary>The number of open watches on this stream.</summary>
     public int Count
     {
         get
@@ -50,13 +51,13 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     }
 
     /// <summary>
-    /// Begins a watch under an id. Returns the revision of this replica at that moment: without
-    /// <see cref="WatchQuery.From"/>, what comes after it is delivered.
-    /// A revision that is compacted is no error here: the watch ends at once, with that reason.
+    /// Starts a watch under an id. A compacted revision is no error here: the watch ends at once with that reason.
     /// </summary>
+    /// <returns>The replica's current revision. Without <see cref="WatchQuery.From"/>, the watch delivers all that
+    /// comes after it.</returns>
     /// <exception cref="ArgumentException">The id is in use.</exception>
-    /// <exception cref="LoomException">The query can never work, or this member serves none, or the caller may not read
-    /// there.</exception>
+    /// <exception cref="LoomException">The query is invalid, this member serves no watches now, or the caller may not
+    /// read the range.</exception>
     public Revision Add(long id, WatchQuery query)
     {
         WatchChecks.Check(query);
@@ -80,7 +81,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         {
             lock (gate)
             {
-                // Removed meanwhile, the id may be another watch's by now.
+                // The watch may have been removed meanwhile, and its id may belong to another watch by now.
                 if (watchers.TryGetValue(id, out Watcher? known) && known == watcher)
                 {
                     watchers.Remove(id);
@@ -91,15 +92,15 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         }
     }
 
-    /// <summary>Refuses, as <see cref="Add"/> does, a caller who may not read there.</summary>
-    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken, PermissionDenied.</exception>
+    /// <summary>Throws if the caller may not read a range, as <see cref="Add"/> would.</summary>
+    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken or PermissionDenied.</exception>
     public void RequirePermission(KeyRange range)
     {
         requireService();
         caller?.RequireBegin(range);
     }
 
-    /// <summary>Whether a watch of this id is open.</summary>
+    /// <summary>Returns whether a watch with this id is open.</summary>
     public bool Contains(long id)
     {
         lock (gate)
@@ -108,7 +109,9 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         }
     }
 
-    /// <summary>Ends a watch: nothing of it is read afterwards. False: there is none of this id.</summary>
+    /// <summary>
+    /// Ends a watch, so that no further message of it is read. Returns false if there is none with this id.
+    /// </summary>
     public bool Remove(long id)
     {
         if (Forget(id) is not { } watcher)
@@ -121,10 +124,11 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     }
 
     /// <summary>
-    /// Asks for one mark of progress of all watches together, in order: everything up to its revision is read before
-    /// it. False, and none comes: there is no watch, one of them is still reading history, or waits for a revision that
-    /// is not written yet.
+    /// Asks for one progress mark for all watches together. The reader gets it after every event up to its revision
+    /// (rule W4).
     /// </summary>
+    /// <returns>False if no mark will come: there is no watch, or one is still reading history or waits for a revision
+    /// that is not written yet.</returns>
     public bool RequestProgress()
     {
         Watcher[] now;
@@ -138,7 +142,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
             return false;
         }
 
-        // What is published already belongs before it.
+        // Hand out all that is already published, because it belongs before the mark.
         while (hub.Dispatch(64)) { }
 
         long revision = hub.Common(now);
@@ -149,7 +153,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
                 return false;
             }
 
-            // Each watcher with events left up to this revision is with the reader now, or among those that are ready.
+            // Each watcher that has events up to this revision is now being read, or is in the ready queue.
             markAt = revision;
             marks++;
             beforeMark = ready.Count;
@@ -158,7 +162,9 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         }
     }
 
-    /// <summary>Waits until <see cref="TryRead"/> may give something. False: the stream was disposed of.</summary>
+    /// <summary>
+    /// Waits until <see cref="TryRead"/> may have a message. Returns false if the stream has been disposed of.
+    /// </summary>
     public async ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken = default)
     {
         for (int idle = 0; ; )
@@ -193,7 +199,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
             }
             else if (!Advance(current) && ++idle % StepsInARow == 0)
             {
-                // A long history is read in steps. Now and then the thread is yielded to other work.
+                // A long history is read in steps, so yield the thread to other work now and then.
                 await Task.Yield();
             }
         }
@@ -253,8 +259,8 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
 
     long IWatcherOwner.TryHold(PublishedRevision revision)
     {
-        // The hub's lock: one at a time, in the order of revisions. A part of a revision is an object of its own, and
-        // counts as a whole.
+        // The hub calls this under its lock, in the order of revisions. A part of a revision is a separate object, and
+        // counts in full.
         long bytes = ReferenceEquals(revision, Volatile.Read(ref lastHeld)) ? SharedBytes : revision.Bytes;
         if (Interlocked.Add(ref held, bytes) <= MaxHeldBytes)
         {
@@ -268,7 +274,8 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
 
     void IWatcherOwner.Release(long bytes)
     {
-        // An idle stream keeps no revision alive. Forgotten too early, it counts as a whole once more.
+        // An idle stream must keep no revision alive. If one is forgotten too early, it merely counts in full once
+        // more.
         if (Interlocked.Add(ref held, -bytes) == 0)
         {
             Volatile.Write(ref lastHeld, null);
@@ -289,7 +296,10 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         waiting = null;
     }
 
-    /// <summary>Everything before the mark was read: it is the next message.</summary>
+    /// <summary>
+    /// Makes a requested progress mark the next message, if all events before it have been read. Returns whether it
+    /// did.
+    /// </summary>
     private bool TryMark()
     {
         if (markAt == 0 || beforeMark > 0 || current is not null)
@@ -299,11 +309,16 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
 
         offered = null;
         next = new(null, new WatchBatch(new Revision(markAt), []) { StoreRevision = new Revision(markAt) });
-        markAt = --marks == 0 ? 0 : markAt;
+        marks--;
+        if (marks == 0)
+        {
+            markAt = 0;
+        }
+
         return true;
     }
 
-    /// <summary>One step with one watcher. False: it led to nothing that can be read.</summary>
+    /// <summary>Reads one step of a watcher. Returns false if that has produced no message.</summary>
     private bool Advance(Watcher watcher)
     {
         WatchRead read = reader.Read(watcher);
@@ -318,7 +333,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
             Offer(watcher, new(watcher.Id, read.Batch, read.End));
         }
 
-        Turn(watcher, read.Rests);
+        Reschedule(watcher, read.Rests);
         return read.Batch is not null || read.End is not null;
     }
 
@@ -332,13 +347,14 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     }
 
     /// <summary>
-    /// The watcher was looked at: it rests, or stays in hand because a mark waits for it, or others come first.
+    /// Decides what becomes of the current watcher after a step. An idle one is put aside. One that has events before a
+    /// requested mark stays current. Any other goes to the end of the ready queue.
     /// </summary>
-    private void Turn(Watcher watcher, bool rests)
+    private void Reschedule(Watcher watcher, bool isIdle)
     {
         lock (gate)
         {
-            if (rests)
+            if (isIdle)
             {
                 current = null;
             }

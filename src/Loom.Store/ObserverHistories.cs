@@ -7,26 +7,30 @@ using Microsoft.Extensions.Logging;
 namespace Loom;
 
 /// <summary>
-/// What an observer's store does before it follows another history (H3). Its state may be the only copy of the newest
-/// writes, so it goes into a backup first. No part of Loom deletes that file.
+/// Saves an observer's state before the observer follows another history, for example a cluster that was restored from
+/// a backup (rule H3). The state may be the only copy of the newest writes, so it goes into a backup file first. Loom
+/// never deletes that file.
 /// </summary>
-/// <param name="machine">The state.</param>
-/// <param name="node">Captures it.</param>
-/// <param name="folder">Outlasts the observer's own folder.</param>
-/// <param name="log">Gets the name of the backup.</param>
+/// <param name="machine">The observer's state machine.</param>
+/// <param name="node">Returns the node, which captures the state.</param>
+/// <param name="folder">The folder for the backup. It outlasts the observer's temporary folder.</param>
+/// <param name="log">Gets a warning with the name of the backup.</param>
 internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode> node, string folder, ILogger log)
 {
     private volatile LoomBackupReport[] kept = [];
 
-    /// <summary>The newest backup that an operator has not moved or deleted yet.</summary>
+    /// <summary>The newest such backup that an operator has not moved or deleted yet, or null.</summary>
     public LoomBackupReport? Kept => kept.LastOrDefault(copy => File.Exists(copy.Path));
 
     public string? Warning() => Kept is { } copy ? Describe(copy) : null;
 
-    /// <exception cref="IOException">The backup cannot be written. The message is for the operator.</exception>
+    /// <summary>
+    /// Saves the state if it is newer than the new history, and marks the old history to end with the next snapshot.
+    /// </summary>
+    /// <exception cref="IOException">The backup cannot be written. The message is meant for the operator.</exception>
     public async Task BeforeNewHistoryAsync(HistoryEnd end)
     {
-        // A part of an import is no backup, and etcd still has all of it.
+        // A half-imported state is not worth a backup, and etcd still has all of the data.
         if (end.IsNewer && machine.Current.Import is null)
         {
             try
@@ -56,7 +60,8 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
         LoomBackupStream state = new(await node().CaptureSnapshotAsync().ConfigureAwait(false));
         await using (state.ConfigureAwait(false))
         {
-            // Observers may share the folder, and the same revision may come again after disks went back.
+            // The name has a random part, because observers may share the folder, and the same revision may come again
+            // after members have gone back to older disks.
             string name = $"loom-kept-{status.ClusterId:x}-{state.Revision}-{Guid.NewGuid().ToString("N")[..8]}.backup";
             return await LoomBackup.SaveAsync(state, Path.Combine(folder, name)).ConfigureAwait(false);
         }

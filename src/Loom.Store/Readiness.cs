@@ -5,12 +5,13 @@ using Loom.Store.Model;
 namespace Loom;
 
 /// <summary>
-/// What "ready" means for <c>/readyz</c>, for the health check <c>loom-ready</c> and for the hello of a client.
-/// Each function returns the reason against it, or null.
+/// Defines "ready" for <c>/readyz</c>, for the health check <c>loom-ready</c> and for the hello of a client. Each
+/// method returns the reason why the member is not ready, or null.
 /// </summary>
 /// <remarks>
-/// Ready means that a write would succeed (N7). Nothing here asks another member. The two probes also pass a read barrier, because only that shows a replica to be
-/// current. The hello does not: each client sends one often, and its calls show a slow server.
+/// Ready means that a write would succeed (rule N7). Nothing here asks another member. The two probes also pass a read
+/// barrier, because only that shows that a replica is up to date. The hello does not, because each client sends one
+/// often, and its own calls reveal a slow server.
 /// </remarks>
 internal static class Readiness
 {
@@ -20,7 +21,7 @@ internal static class Readiness
 
     private static readonly byte[] AnyKey = [0];
 
-    /// <summary>Why callers should use another member.</summary>
+    /// <summary>Returns why callers should use another member, or null if this one is ready.</summary>
     public static string? Refusal(ILoomReplica store, bool isStopping)
     {
         if (isStopping)
@@ -58,8 +59,8 @@ internal static class Readiness
     }
 
     /// <summary>
-    /// Why this member is no part of a working cluster. An election does not count: it concerns all members, so a
-    /// caller would gain nothing by leaving.
+    /// Returns why this member is not part of a working cluster, or null. An election does not count, because it
+    /// affects all members, so a caller would gain nothing by leaving.
     /// </summary>
     public static string? QuorumRefusal(RaftNodeStatus raft) =>
         raft switch
@@ -71,11 +72,16 @@ internal static class Readiness
             _ => null,
         };
 
-    /// <summary>A member whose disk hangs cannot vote. So that disk may be the reason why there is no leader.</summary>
+    /// <summary>
+    /// Returns why there is no leader. It names a hanging disk, because a member whose disk hangs cannot vote.
+    /// </summary>
     private static string WhyAlone(RaftNodeStatus raft) =>
         raft.Problem ?? (raft is { Wait.Cause: StallCause.Disk, Stall: { } disk } ? $"{NoLeader} {disk}" : NoLeader);
 
-    /// <summary>Why a local read fails. A member that waits for a state, or has a wrong one, may know its leader well.</summary>
+    /// <summary>
+    /// Returns why a local read fails, or null. A member may know its leader and still wait for a state, or have a
+    /// wrong one.
+    /// </summary>
     public static string? ReadRefusal(ILoomReplica store)
     {
         try

@@ -6,7 +6,9 @@ using Loom.Store.Subscriptions;
 
 namespace Loom;
 
-/// <summary>What Loom's own layers need of a store beside its public interfaces.</summary>
+/// <summary>
+/// Extension methods that give Loom's own higher layers access to a store beyond its public interfaces.
+/// </summary>
 internal static class ReplicaCalls
 {
     extension(ILoomCluster cluster)
@@ -29,18 +31,20 @@ internal static class ReplicaCalls
         CancellationToken token
     ) => EraseProgress.GatherAsync(((LoomStore)replica).Replica, erased, began, token);
 
-    /// <summary>The names of the users without the role root that may write to all of a range.</summary>
+    /// <summary>
+    /// Returns the names of the users that may write a whole range, apart from those with the role root.
+    /// </summary>
     public static string[] WritersOf(this ILoomReplica store, KeyRange range)
     {
         Store.State.AuthState auth = ((LoomStore)store).Replica.Machine.Current.Auth.State;
         return [.. from user in auth.Users where !user.IsRoot && user.RangesIn(auth).MayWrite(range) select user.Name];
     }
 
-    /// <summary>An import runs on the replica of an open store.</summary>
+    /// <summary>Returns whether an import is running on the replica of an open store.</summary>
     public static bool IsImporting(this ILoomReplica store) =>
         store is LoomStore own && own.Replica.Machine.Current.Import is not null;
 
-    /// <summary>Opens a session for a known user's client, and returns its id.</summary>
+    /// <summary>Opens a session for the client of a known user, and returns its id.</summary>
     public static async ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlyMemory<byte> secret)
     {
         await store.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);
@@ -48,8 +52,8 @@ internal static class ReplicaCalls
     }
 
     /// <summary>
-    /// As <see cref="ILoomAuth.RequireUserAsync"/>, but a replica without a state admits each caller. Its status must
-    /// tell an operator what it waits for (S4).
+    /// Does the same as <see cref="ILoomAuth.RequireUserAsync"/>, except that a replica without a state admits every
+    /// caller. Its status must be able to tell an operator what it waits for (rule S4).
     /// </summary>
     public static async ValueTask<string?> AdmitToStatusAsync(this ILoomReplica store, CancellationToken token)
     {
@@ -64,8 +68,8 @@ internal static class ReplicaCalls
     }
 
     /// <summary>
-    /// Waits until this replica has applied a revision. A caller that must wait is checked first, because waiting
-    /// places are few.
+    /// Waits until this replica has applied a revision. A caller that has to wait is authenticated first, because the
+    /// number of waiters is limited.
     /// </summary>
     public static async ValueTask ReachAsync(this ILoomReplica store, Revision revision, CancellationToken token)
     {
@@ -92,7 +96,9 @@ internal static class ReplicaCalls
     public static MemberInspector? Inspector(this ILoomReplica store) =>
         (store as LoomStore)?.Replica.Inspector as MemberInspector;
 
-    /// <summary>The folder that an open observer has made for itself. Its meters carry that path. Null: a member.</summary>
+    /// <summary>
+    /// Returns the temporary folder of an open observer, whose path also tags its meters. Returns null for a member.
+    /// </summary>
     public static string? ObserverFolder(this ILoomReplica store) =>
         store is LoomStore { Replica: { Scratch: not null } replica } ? replica.Options.DataDirectory : null;
 
@@ -113,7 +119,10 @@ internal static class ReplicaCalls
         }
     }
 
-    /// <summary>Whether users are enabled, by the leader's word. Each start asks this, so it takes no read lease.</summary>
+    /// <summary>
+    /// Returns whether authentication is enabled, after a read barrier. Every start asks this, so it takes no read
+    /// lease.
+    /// </summary>
     public static async ValueTask<bool> HasUsersAsync(this ILoomReplica store, CancellationToken cancellationToken)
     {
         if (store is not LoomStore own)

@@ -6,14 +6,17 @@ using Microsoft.Extensions.Logging;
 namespace Loom;
 
 /// <summary>
-/// What backups mean for a member that starts without data: it is restored from <see cref="LoomOptions.RestoreFrom"/>, or it
-/// looks for an earlier cluster's backups before it forms an empty one (N6).
+/// Handles backups when a member starts without data. It restores the member from
+/// <see cref="LoomOptions.RestoreFrom"/>, or else looks for the backups of an earlier cluster before an empty one forms
+/// (rule N6).
 /// </summary>
 internal static class StartRestore
 {
     private const string Option = "--restore-from (LoomOptions.RestoreFrom)";
 
-    /// <summary>Restores the data directory if that is asked for. Returns the check before an empty cluster forms.</summary>
+    /// <summary>Restores the data directory, if the options ask for that.</summary>
+    /// <returns>A check to run before an empty cluster forms, which returns the reason against forming. It is null if
+    /// no check is needed.</returns>
     /// <exception cref="LoomException">The backup cannot be restored.</exception>
     public static async Task<Func<CancellationToken, Task<string?>>?> RunAsync(
         LoomOptions options,
@@ -28,7 +31,7 @@ internal static class StartRestore
                 is { } refusal
         )
         {
-            // The directory stays empty. So it can still join the later cluster, if that runs.
+            // The directory stays empty, so the member can still join the later cluster if that is running.
             return _ => Task.FromResult<string?>(refusal);
         }
 
@@ -37,7 +40,10 @@ internal static class StartRestore
             : null;
     }
 
-    /// <summary>Returns why a directory without data was not restored, or null.</summary>
+    /// <summary>
+    /// Restores the backup into an empty directory. Returns the reason if it has left an empty directory unrestored,
+    /// and otherwise null.
+    /// </summary>
     private static async Task<string?> RestoreAsync(
         LoomOptions options,
         ILogger log,
@@ -59,7 +65,7 @@ internal static class StartRestore
 
             (LoomBackupStorage storage, string name) = PlaceOf(options);
             if (
-                await OvertakenAsync(new GuardedStorage(storage).SourceOf(name), options, cancellationToken)
+                await FindLaterBackupsAsync(new GuardedStorage(storage).SourceOf(name), options, cancellationToken)
                     .ConfigureAwait(false) is
                 { } refusal
             )
@@ -110,8 +116,11 @@ internal static class StartRestore
             : (BackupFolder.Anywhere, options.RestoreFrom);
     }
 
-    /// <summary>The option may have stayed in a unit file since an earlier restore. Then it names old data.</summary>
-    private static async Task<string?> OvertakenAsync(
+    /// <summary>
+    /// Returns a refusal if there are later backups than the named one, or else null. The option may have stayed in a
+    /// unit file since an earlier restore, and would then bring back old data.
+    /// </summary>
+    private static async Task<string?> FindLaterBackupsAsync(
         BackupSource backup,
         LoomOptions options,
         CancellationToken cancellationToken
@@ -131,7 +140,10 @@ internal static class StartRestore
             : null;
     }
 
-    /// <summary>The operator has named a backup. So a place that is lost, too, must not keep the cluster down.</summary>
+    /// <summary>
+    /// Lists the backups in this member's own storage, or none if that cannot be read. The operator has named a backup,
+    /// so the loss of this storage must not keep the cluster down.
+    /// </summary>
     private static async Task<List<LoomBackupFile>> AtOwnPlaceAsync(
         LoomOptions options,
         CancellationToken cancellationToken

@@ -1,14 +1,17 @@
 namespace Loom;
 
-/// <summary>Waits for a stream of watches, and asks it for a mark of progress whenever it is quiet.</summary>
+/// <summary>Waits for a stream of watches, and asks it for a progress mark whenever it is quiet.</summary>
 internal sealed class WatchBookmarks(LoomWatchStream watches)
 {
-    private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(2);
 
-    // A reader of the history waits to learn that it has all of it. So the pauses begin short, and double.
+    // A reader of the history waits to learn that it has caught up. So the interval starts short, and doubles.
     private TimeSpan interval = TimeSpan.FromMilliseconds(8);
 
-    /// <summary>As <see cref="LoomWatchStream.WaitToReadAsync"/>. The message may be a mark, which names no watch.</summary>
+    /// <summary>
+    /// Waits as <see cref="LoomWatchStream.WaitToReadAsync"/> does. The message may be a progress mark, which names no
+    /// watch.
+    /// </summary>
     public async ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken)
     {
         Task<bool> more = watches.WaitToReadAsync(cancellationToken).AsTask();
@@ -22,7 +25,8 @@ internal sealed class WatchBookmarks(LoomWatchStream watches)
                 return await more.ConfigureAwait(false);
             }
 
-            interval = watches.RequestProgress() || 2 * interval > LongestInterval ? LongestInterval : 2 * interval;
+            bool isMarked = watches.RequestProgress();
+            interval = isMarked || 2 * interval > MaxInterval ? MaxInterval : 2 * interval;
         }
     }
 }

@@ -1,8 +1,8 @@
 namespace Loom;
 
-/// <summary>What a stream of watches gives.</summary>
-/// <param name="Watch">The watch, by the id that it was added under; null: all of them (a mark of progress that was
-/// asked for).</param>
-/// <param name="Batch">Events, or a mark of progress; null: the watch has ended.</param>
-/// <param name="End">Why the watch has ended; null: it has not.</param>
+/// <summary>One message from a stream of watches: events, a progress mark, or the end of a watch.</summary>
+/// <param name="Watch">The id under which the watch was added, or null for a requested progress mark of all
+/// watches.</param>
+/// <param name="Batch">The events or the progress mark, or null if the watch has ended.</param>
+/// <param name="End">The reason why the watch has ended, or null if it goes on.</param>
 internal sealed record WatchMessage(long? Watch, WatchBatch? Batch, LoomException? End = null);

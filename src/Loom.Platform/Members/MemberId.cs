@@ -24,10 +24,13 @@ public readonly record struct MemberId : IComparable<MemberId>, IFormattable
     /// <inheritdoc/>
     public int CompareTo(MemberId other) => Value.CompareTo(other.Value);
 
-    /// <summary>Sixteen or fewer hexadecimal digits, as etcd prints member ids.</summary>
+    /// <summary>Returns the id as up to sixteen hexadecimal digits, as etcd prints member ids.</summary>
     public override string ToString() => Value.ToString("x", System.Globalization.CultureInfo.InvariantCulture);
 
-    /// <summary>The value in a format of <see cref="ulong"/>, such as <c>x16</c> or <c>d</c>. Default: hexadecimal.</summary>
+    /// <summary>
+    /// Returns the id in a format of <see cref="ulong"/>, such as <c>x16</c> or <c>d</c>. Without a format, it is
+    /// hexadecimal.
+    /// </summary>
     public string ToString(string? format, IFormatProvider? formatProvider) =>
         string.IsNullOrEmpty(format) ? ToString() : Value.ToString(format, formatProvider);
 

@@ -5,30 +5,38 @@ using System.Security.Cryptography.X509Certificates;
 namespace Loom.Platform.Tls;
 
 /// <summary>
-/// Whether the other side's certificate is taken, in one handshake; keeps the reason of a refusal, which SslStream's
-/// exceptions lack, and the certificate.
+/// Decides in one TLS handshake whether the other side's certificate is accepted. It keeps the accepted certificate, or
+/// the reason for a refusal, which the exceptions of SslStream do not give.
 /// </summary>
 internal sealed class TlsCheck
 {
-    // What the other side showed, its own certificate first, as DER: SslStream disposes of its own objects.
+    // The certificates that the other side presented, its own first. They are kept as DER bytes, because SslStream
+    // disposes of its own objects.
     private byte[][] shown = [];
 
-    // The content of the CA file by which it was last found good.
+    // The content of the CA file against which the certificate was last verified.
     private X509Certificate2Collection? trustedBy;
 
-    /// <summary>A CA file vouched for the other side's certificate.</summary>
+    /// <summary>
+    /// True if the other side's certificate was accepted because of a CA file, so a change of that file can revoke it.
+    /// </summary>
     public bool DependsOnAuthorities => trustedBy is not null;
 
-    /// <summary>Why it was refused; null: it was not, or the handshake did not come so far.</summary>
+    /// <summary>
+    /// Why the certificate was refused. It is null if the certificate was accepted, or if the handshake did not get
+    /// that far.
+    /// </summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>What the other side showed and was taken for; null: nothing.</summary>
+    /// <summary>The other side's certificate if it was verified and accepted, and otherwise null.</summary>
     public X509Certificate2? Certificate { get; private set; }
 
-    /// <summary>The common name in it: the last one, where there are several, as Go has it.</summary>
+    /// <summary>
+    /// The common name of the accepted certificate. If there are several, it is the last one, as in Go.
+    /// </summary>
     public string? CommonName => Certificate is null ? null : CommonNameOf(Certificate);
 
-    /// <summary>Whether a port with these options refuses a caller without a certificate.</summary>
+    /// <summary>Returns whether a port with these options refuses a caller that has no certificate.</summary>
     public static bool AsksForCertificate(TlsOptions options) =>
         !options.TrustAnyCertificate
         && (
@@ -39,7 +47,8 @@ internal sealed class TlsCheck
         );
 
     /// <summary>
-    /// Of a caller: asked for and trusted. Its host names say nothing here; whose they must be is the port's business.
+    /// Returns whether the certificate of an incoming connection is accepted. That is always so if the port asks for
+    /// none. The certificate need not match a dialled host here: the port itself decides whose certificate it must be.
     /// </summary>
     public bool Caller(
         TlsOptions options,
@@ -57,7 +66,10 @@ internal sealed class TlsCheck
             "it shows no certificate, and this port asks for one"
         );
 
-    /// <summary>Of whom we dialled: trusted, and good for the name that was dialled.</summary>
+    /// <summary>
+    /// Returns whether the certificate of a server that this process has dialled is accepted. It must be trusted, and
+    /// valid for <paramref name="host"/>, unless the options trust any certificate.
+    /// </summary>
     public bool Dialled(
         TlsOptions options,
         X509Certificate2Collection? authorities,
@@ -68,7 +80,9 @@ internal sealed class TlsCheck
         options.TrustAnyCertificate
         || Validate(options, authorities, certificate, errors, host, "it shows no certificate");
 
-    /// <summary>Keeps what <see cref="IsStillTrusted"/> needs, after the certificate was taken. Always true.</summary>
+    /// <summary>
+    /// Saves what <see cref="IsStillTrusted"/> needs, after the certificate was accepted. It always returns true.
+    /// </summary>
     public bool Keep(X509Certificate2Collection? authorities, X509Chain? chain)
     {
         if (Certificate is not null && authorities is not null)
@@ -79,7 +93,10 @@ internal sealed class TlsCheck
         return true;
     }
 
-    /// <summary>Whether these CAs vouch for the certificate too. Times do not count: an open connection outlives them.</summary>
+    /// <summary>
+    /// Returns whether the accepted certificate is also trusted by these CAs. Expiry dates are ignored, because an open
+    /// connection may outlive them.
+    /// </summary>
     public bool IsStillTrusted(X509Certificate2Collection authorities)
     {
         if (ReferenceEquals(authorities, trustedBy))
@@ -151,7 +168,10 @@ internal sealed class TlsCheck
             .Select(part => part.GetSingleElementValue())
             .FirstOrDefault();
 
-    /// <summary>The chain's own words. SslStream's chain is not ours to keep, and this is no hot path.</summary>
+    /// <summary>
+    /// Returns why a certificate is not trusted. It builds the chain again, because SslStream's own chain must not be
+    /// kept, and speed does not matter here.
+    /// </summary>
     private static string Chain(
         TlsOptions options,
         X509Certificate2Collection? authorities,

@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Platform.Tls;
 
-/// <summary>Log events of TLS files (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of the log events about TLS files (docs/reference/logging.md). Users filter by these ids, so never change
+/// one.
+/// </summary>
 internal static class TlsEvents
 {
     public static readonly EventId CaRenewed = new(4001, nameof(CaRenewed));

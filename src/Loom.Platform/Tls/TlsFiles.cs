@@ -5,22 +5,25 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Platform.Tls;
 
 /// <summary>
-/// The files of one port's TLS, read again when they have changed: a handshake looks, at most once a second. A pair
-/// that cannot be used (half written, only one of the two renewed) changes nothing:
-/// the one before stays, and what is wrong is logged once.
+/// Loads the certificate, key and CA files of one port, and reloads them when they change, so that a renewal needs no
+/// restart.
 /// </summary>
 /// <remarks>
-/// The contents are compared, not the times: a renewal within the clock's grain, or by swapping a link as Kubernetes
-/// does, is seen as well, and the files are small.
+/// <para>A handshake checks the files, at most once a second. The new files may be unusable, for example if one is half
+/// written, or if only the certificate has been renewed so far. Then the previous ones stay in use, and the problem is
+/// logged once.</para>
+/// <para>The files are small, so their contents are compared, and not their timestamps. That also detects a renewal
+/// within the resolution of the clock, or one that swaps a symbolic link, as Kubernetes does.</para>
 /// </remarks>
 internal sealed class TlsFiles
 {
     private const long TickInterval = 1_000_000_000;
 
-    // A certificate with all its intermediates is some KB, the system's whole CA bundle some hundred.
+    // A certificate with all its intermediates has a few KB, and the system's whole CA bundle a few hundred.
     private const long MaxFileBytes = 4 * 1024 * 1024;
 
-    // Twenty seconds of a renewal with each half logged are enough: the texts kept are few.
+    // The number of logged problems that are remembered, so that they are not logged again. A few are enough for a
+    // renewal that takes twenty seconds and logs a problem for each of its two files.
     private const int KeptComplaints = 4;
 
     private readonly Func<long> now;
@@ -31,11 +34,12 @@ internal sealed class TlsFiles
     private volatile TlsMaterial current;
     private long looked;
 
-    /// <summary>Reads the files.</summary>
-    /// <param name="options">Copied by the caller.</param>
-    /// <param name="now">Monotonic ns.</param>
-    /// <param name="log">Where renewals and their troubles are told.</param>
-    /// <exception cref="TlsFileException">One cannot be used.</exception>
+    /// <summary>Reads the files for the first time.</summary>
+    /// <param name="options">The names of the files, and the other TLS settings. The caller must pass a copy that does
+    /// not change.</param>
+    /// <param name="now">Returns the monotonic clock, in nanoseconds.</param>
+    /// <param name="log">The logger for renewals and their problems.</param>
+    /// <exception cref="TlsFileException">One of the files cannot be used.</exception>
     public TlsFiles(TlsOptions options, Func<long> now, ILogger log)
     {
         if (OperatingSystem.IsWindows() && options.CipherSuites.Count > 0)
@@ -51,12 +55,15 @@ internal sealed class TlsFiles
         Connections = new TrustedConnections(() => Current, log);
     }
 
-    /// <summary>Those that end when their CA is taken out of the file.</summary>
+    /// <summary>The open connections that are closed if their CA is removed from the CA file.</summary>
     public TrustedConnections Connections { get; }
 
     public TlsOptions Options { get; }
 
-    /// <summary>What counts now. Never waits for another thread that is looking.</summary>
+    /// <summary>
+    /// The certificates that are in use now. Reading this property reloads changed files once a second, but never waits
+    /// for another thread that is doing so.
+    /// </summary>
     public TlsMaterial Current
     {
         get
@@ -77,7 +84,7 @@ internal sealed class TlsFiles
         }
     }
 
-    /// <summary>For one handshake of the accepting side.</summary>
+    /// <summary>Returns the options for one handshake of the side that accepts the connection.</summary>
     public SslServerAuthenticationOptions ForServer(TlsCheck check)
     {
         TlsMaterial material = Current;
@@ -88,7 +95,7 @@ internal sealed class TlsFiles
             EnabledSslProtocols = Options.Protocols,
             CipherSuitesPolicy = SuitesOf(Options),
             CertificateChainPolicy = ChainPolicy(material.Authorities),
-            // A resumed session would stand on the certificates and the CA of the day it began.
+            // A resumed session would rely on the certificates and the CA that were valid when it started.
             AllowTlsResume = !TlsCheck.AsksForCertificate(Options),
             AllowRenegotiation = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
@@ -98,7 +105,8 @@ internal sealed class TlsFiles
     }
 
     /// <summary>
-    /// For one handshake of the dialling side: <paramref name="host"/> is the name or address that was dialled.
+    /// Returns the options for one handshake of the side that opens the connection. <paramref name="host"/> is the name
+    /// or address that was dialled.
     /// </summary>
     public SslClientAuthenticationOptions ForClient(string host, TlsCheck check)
     {
@@ -118,7 +126,10 @@ internal sealed class TlsFiles
         };
     }
 
-    /// <summary>A new one for each handshake: SslStream adds to it.</summary>
+    /// <summary>
+    /// Returns a policy that trusts these CAs, or those of the machine if they are null. Each handshake needs a new
+    /// policy, because SslStream modifies it.
+    /// </summary>
     public static X509ChainPolicy ChainPolicy(X509Certificate2Collection? authorities)
     {
         X509ChainPolicy policy = new()
@@ -147,8 +158,8 @@ internal sealed class TlsFiles
             TlsCipherSuite.TLS_AES_256_GCM_SHA384,
             TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256,
         ];
-        // CA1416: the one system that cannot is Windows, and a list that cannot be honoured must not be ignored: it
-        // throws there.
+        // CA1416: only Windows cannot choose cipher suites. It is right to throw there, because a list that cannot be
+        // honoured must not be ignored.
 #pragma warning disable CA1416
         return new CipherSuitesPolicy([.. options.CipherSuites, .. always]);
 #pragma warning restore CA1416
@@ -215,7 +226,8 @@ internal sealed class TlsFiles
             Options.TrustedCaFile is { } authorities ? Text(authorities) : null
         );
 
-    /// <exception cref="TlsFileException">It cannot be read.</exception>
+    /// <summary>Returns the content of a PEM file.</summary>
+    /// <exception cref="TlsFileException">The file is missing, unreadable or too large.</exception>
     public static string Text(string path)
     {
         try

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Loom.Platform.Tls;
 
 /// <summary>
-/// Certificate, key or CA file that cannot be used. The message says what is wrong, <see cref="Fix"/> what to do.
+/// A certificate, key or CA file cannot be used. The message says what is wrong, and <see cref="Fix"/> says what to do.
 /// </summary>
 internal sealed class TlsFileException(string message, string fix) : Exception(message)
 {
@@ -13,8 +13,8 @@ internal sealed class TlsFileException(string message, string fix) : Exception(m
 }
 
 /// <summary>
-/// What the files of a <see cref="TlsOptions"/> held when they were read: the certificate with its key and
-/// intermediates, and whom it trusts. Never changes.
+/// The parsed content of the files that a <see cref="TlsOptions"/> names: the certificate with its key and
+/// intermediates, and the trusted CAs. It is immutable, so a renewal creates a new instance.
 /// </summary>
 internal sealed class TlsMaterial(
     SslStreamCertificateContext certificate,
@@ -26,17 +26,18 @@ internal sealed class TlsMaterial(
 
     public X509Certificate2 Leaf => Certificate.TargetCertificate;
 
-    /// <summary>The certificates of its file: its own, then the intermediates.</summary>
+    /// <summary>All certificates of the certificate file: the port's own first, and then the intermediates.</summary>
     public X509Certificate2Collection Chain { get; } = chain;
 
-    /// <summary>Null: those of the machine.</summary>
+    /// <summary>The trusted CAs, or null if those of the machine are trusted.</summary>
     public X509Certificate2Collection? Authorities { get; } = authorities;
 
-    /// <param name="names">Only the names are taken from here, for messages.</param>
-    /// <param name="certificate">PEM.</param>
-    /// <param name="key">PEM.</param>
-    /// <param name="authorities">PEM; null: none named.</param>
-    /// <exception cref="TlsFileException">One cannot be used.</exception>
+    /// <summary>Parses and checks the contents of the TLS files.</summary>
+    /// <param name="names">The options, from which only the file names are used, for error messages.</param>
+    /// <param name="certificate">The content of the certificate file, in PEM format.</param>
+    /// <param name="key">The content of the key file, in PEM format.</param>
+    /// <param name="authorities">The content of the CA file in PEM format, or null if the options name none.</param>
+    /// <exception cref="TlsFileException">One of the files cannot be used.</exception>
     public static TlsMaterial Of(TlsOptions names, string certificate, string key, string? authorities)
     {
         X509Certificate2Collection chain = Certificates(names.CertificateFile, certificate);
@@ -74,7 +75,10 @@ internal sealed class TlsMaterial(
         }
     }
 
-    /// <summary>The TLS of Windows cannot use a key that was read from PEM: it must be imported into the system.</summary>
+    /// <summary>
+    /// Returns the certificate with its key imported into the system, because TLS on Windows cannot use a key that was
+    /// read from PEM.
+    /// </summary>
     private static X509Certificate2 WithStoredKey(X509Certificate2 leaf)
     {
         using (leaf)
@@ -83,7 +87,7 @@ internal sealed class TlsMaterial(
         }
     }
 
-    /// <summary>The certificates of a PEM file; at least one.</summary>
+    /// <summary>Returns the certificates in the text of a PEM file, and throws if there is none.</summary>
     public static X509Certificate2Collection Certificates(string path, string pem)
     {
         X509Certificate2Collection found = new();
@@ -104,8 +108,8 @@ internal sealed class TlsMaterial(
     }
 
     /// <summary>
-    /// What a CA file trusts. A chain must end in a root. With an intermediate alone, no certificate would be trusted,
-    /// and each handshake would fail with a text about chains.
+    /// Returns the certificates in the text of a CA file, and throws if none of them is a root. A chain must end in a
+    /// root, so with intermediates alone each handshake would fail with an error about chains.
     /// </summary>
     public static X509Certificate2Collection Roots(string path, string pem)
     {

@@ -4,50 +4,63 @@ using System.Security.Authentication;
 namespace Loom;
 
 /// <summary>
-/// TLS of one port: whom it shows itself as, and whom it lets in. The files are PEM; renewed ones are picked up without
-/// a restart, at the next connection and at most a second late. Connections that exist keep the certificate they began
-/// with.
+/// The TLS settings of one port: the certificate that it presents, and the certificates that it accepts.
 /// </summary>
+/// <remarks>
+/// The files are in PEM format. Loom picks up renewed files without a restart, at the next connection and at most a
+/// second late. Open connections keep the certificate with which they started.
+/// </remarks>
 public sealed class TlsOptions
 {
     /// <summary>
-    /// The certificate that is shown, then its intermediates. Required. For members it must be good for both ends of a
-    /// connection (server and client authentication).
+    /// The path of the file with the certificate to present, followed by its intermediates. It is required. Between
+    /// members, the certificate must be valid for both server and client authentication.
     /// </summary>
     public string CertificateFile { get; set; } = "";
 
-    /// <summary>The private key of <see cref="CertificateFile"/>, without a passphrase. Required.</summary>
+    /// <summary>
+    /// The path of the file with the private key of <see cref="CertificateFile"/>. It is required, and the key must
+    /// have no passphrase.
+    /// </summary>
     public string KeyFile { get; set; } = "";
 
     /// <summary>
-    /// The root certificates that the other side's certificate must come from; null: those of the machine. Naming it
-    /// also asks callers for a certificate, as with etcd.
+    /// The path of the file with the root certificates from which the other side's certificate must come. If it is
+    /// null, the roots of the machine are trusted. As in etcd, setting it also requires a certificate from callers.
     /// </summary>
     public string? TrustedCaFile { get; set; }
 
     /// <summary>
-    /// Callers must show a certificate. Default false: they need none, unless <see cref="TrustedCaFile"/> is named.
+    /// Whether callers must present a certificate. The default is false, so they need none unless
+    /// <see cref="TrustedCaFile"/> is set.
     /// </summary>
     public bool ClientCertificateRequired { get; set; }
 
-    /// <summary>The common name of the other side's certificate must be one of these. Default empty: any.</summary>
+    /// <summary>
+    /// The common names of which the other side's certificate must have one. By default the list is empty, which allows
+    /// any name.
+    /// </summary>
     public IReadOnlyList<string> AllowedCommonNames { get; set; } = [];
 
-    /// <summary>The other side's certificate must be valid for one of these host names. Default empty: any.</summary>
+    /// <summary>
+    /// The host names for one of which the other side's certificate must be valid. By default the list is empty, which
+    /// allows any name.
+    /// </summary>
     public IReadOnlyList<string> AllowedHostNames { get; set; } = [];
 
-    /// <summary>Default TLS 1.2 and 1.3.</summary>
+    /// <summary>The TLS versions that may be used. The default is TLS 1.2 and 1.3.</summary>
     public SslProtocols Protocols { get; set; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>
-    /// The suites of TLS 1.2 that may be used; those of TLS 1.3 always may. Default empty: the system's choice.
+    /// The cipher suites that may be used with TLS 1.2. Those of TLS 1.3 are always allowed. By default the list is
+    /// empty, and the system chooses.
     /// </summary>
     public IReadOnlyList<TlsCipherSuite> CipherSuites { get; set; } = [];
 
     /// <summary>
-    /// Whatever certificate the other side shows is taken: the connection is encrypted, but not protected from someone
-    /// who stands in between. For certificates that each member made for itself (<c>--peer-auto-tls</c>). Default
-    /// false.
+    /// Whether any certificate of the other side is accepted without a check. The connection is then encrypted, but not
+    /// protected against a man in the middle. This is meant for self-signed certificates that each member has generated
+    /// (<c>--peer-auto-tls</c>). The default is false.
     /// </summary>
     public bool TrustAnyCertificate { get; set; }
 

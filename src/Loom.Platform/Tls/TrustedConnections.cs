@@ -3,10 +3,11 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Platform.Tls;
 
 /// <summary>
-/// The open connections of one port whose other side was trusted by its CA file. Loom reads no lists of revoked
-/// certificates, so taking a CA out of that file is the only revocation. It ends those connections within two seconds.
+/// Tracks the open connections of one port that were accepted because of its CA file, and closes them within two
+/// seconds if their CA is removed from that file. Loom reads no revocation lists, so this is the only way to revoke a
+/// certificate.
 /// </summary>
-/// <remarks>Its thread runs only while there are connections. Their number is bounded by the port.</remarks>
+/// <remarks>The checking thread runs only while there are connections. The port bounds their number.</remarks>
 internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -15,10 +16,13 @@ internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
     private readonly LinkedList<Connection> open = [];
     private bool isRunning;
 
-    /// <summary>Dispose of the result when the connection has ended. Null: no CA file vouched for it.</summary>
-    /// <param name="check">Of a handshake that has succeeded.</param>
-    /// <param name="close">Ends the connection, from any thread. It must not throw.</param>
-    /// <param name="startThread">Runs the checks on a thread of the port's own. They end after the last connection.</param>
+    /// <summary>Starts to track a connection.</summary>
+    /// <param name="check">The check of the connection's handshake, which has succeeded.</param>
+    /// <param name="close">Closes the connection. It is called from any thread, and must not throw.</param>
+    /// <param name="startThread">Runs the periodic checks on a thread of the port. They end after the last
+    /// connection.</param>
+    /// <returns>A registration to dispose of when the connection has ended, or null if no CA file was
+    /// involved.</returns>
     public IDisposable? Add(TlsCheck check, Action close, Action<Action> startThread)
     {
         if (!check.DependsOnAuthorities)
@@ -48,7 +52,9 @@ internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
         }
     }
 
-    /// <summary>The connections that are open then. None: the thread must end.</summary>
+    /// <summary>
+    /// Waits one interval, and returns the connections that are open then. If there are none, the thread must end.
+    /// </summary>
     private Connection[] WaitForNextCheck()
     {
         lock (gate)

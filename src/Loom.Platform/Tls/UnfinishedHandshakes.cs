@@ -4,14 +4,18 @@ using System.Net.Sockets;
 namespace Loom.Platform.Tls;
 
 /// <summary>
-/// Connections that have not finished their handshake: so many and no more. When one too many comes, the address that
-/// holds most of them loses its oldest. An honest handshake takes milliseconds, so an address that holds many of them
-/// is not honest, and a flood from one machine pushes out only itself.
+/// Limits the number of connections that have not finished their handshake, so that a flood of them cannot lock out
+/// real callers.
 /// </summary>
+/// <remarks>
+/// When a new connection exceeds the limit, the address with the most unfinished handshakes loses its oldest one. A
+/// real handshake takes milliseconds, so an address that holds many is misbehaving, and a flood from one machine evicts
+/// only its own connections.
+/// </remarks>
 internal sealed class UnfinishedHandshakes<T>(int most)
     where T : class
 {
-    // By network, each in the order in which they came.
+    // The connections of each network (see NetworkOf), in the order of their arrival.
     private readonly Dictionary<IPAddress, LinkedList<Entry>> sources = [];
     private int count;
     private long added;
@@ -27,9 +31,10 @@ internal sealed class UnfinishedHandshakes<T>(int most)
         }
     }
 
-    /// <param name="connection">What has come.</param>
-    /// <param name="from">Where from; null: not known.</param>
-    /// <param name="evicted">What has to be closed for it, or null.</param>
+    /// <summary>Adds a new connection, and returns the node by which <see cref="Remove"/> finds it.</summary>
+    /// <param name="connection">The connection that has just been accepted.</param>
+    /// <param name="from">Its remote address, or null if that is not known.</param>
+    /// <param name="evicted">The connection that the caller must close to stay within the limit, or null.</param>
     public LinkedListNode<Entry> Add(T connection, IPAddress? from, out T? evicted)
     {
         IPAddress network = NetworkOf(from);
@@ -45,7 +50,10 @@ internal sealed class UnfinishedHandshakes<T>(int most)
         }
     }
 
-    /// <summary>Its handshake is done, or it is gone. False: it was evicted, or removed before.</summary>
+    /// <summary>
+    /// Removes a connection that has finished its handshake or has ended. Returns false if it was already evicted or
+    /// removed.
+    /// </summary>
     public bool Remove(LinkedListNode<Entry> node)
     {
         lock (sources)
@@ -59,7 +67,10 @@ internal sealed class UnfinishedHandshakes<T>(int most)
         }
     }
 
-    /// <summary>Takes out the oldest of one network, which has to be closed; null: it has none here.</summary>
+    /// <summary>
+    /// Removes and returns the oldest connection of a network, which the caller must close. Returns null if that
+    /// network has none.
+    /// </summary>
     public T? Evict(IPAddress network)
     {
         lock (sources)
@@ -68,7 +79,7 @@ internal sealed class UnfinishedHandshakes<T>(int most)
         }
     }
 
-    /// <summary>All that there are, oldest first.</summary>
+    /// <summary>Returns all unfinished connections, the oldest first.</summary>
     public T[] ToArray()
     {
         lock (sources)
@@ -84,8 +95,8 @@ internal sealed class UnfinishedHandshakes<T>(int most)
     }
 
     /// <summary>
-    /// What counts as one machine: an IPv4 address, or the first half of an IPv6 address, since a machine chooses the
-    /// other half itself.
+    /// Returns the address that stands for one machine. That is the whole of an IPv4 address, but only the first half
+    /// of an IPv6 address, because a machine chooses the second half itself.
     /// </summary>
     public static IPAddress NetworkOf(IPAddress? address)
     {
@@ -106,7 +117,10 @@ internal sealed class UnfinishedHandshakes<T>(int most)
         return new IPAddress(bytes);
     }
 
-    /// <summary>The network with most of them; of two that have as many, the one whose oldest came first.</summary>
+    /// <summary>
+    /// Returns the connections of the network that has the most. In a tie, the network with the oldest connection is
+    /// chosen.
+    /// </summary>
     private LinkedList<Entry> Busiest() => sources.Values.MaxBy(source => (source.Count, -source.First!.Value.Number))!;
 
     private T Take(LinkedListNode<Entry> node)
@@ -121,6 +135,6 @@ internal sealed class UnfinishedHandshakes<T>(int most)
         return node.Value.Connection;
     }
 
-    /// <summary>One of them, its network, and its place in the order in which they came.</summary>
+    /// <summary>An unfinished connection, its network, and its number in the order of arrival.</summary>
     internal sealed record Entry(T Connection, IPAddress From, long Number);
 }

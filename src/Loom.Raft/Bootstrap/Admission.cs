@@ -4,28 +4,40 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Bootstrap;
 
-/// <summary>Why a peer is not let in.</summary>
+/// <summary>Why a peer may not connect: the verdict for the handshake, and a reason for the log.</summary>
 internal readonly record struct Refusal(HelloVerdict Verdict, string Reason);
 
 /// <summary>
-/// Whether a peer of this member's cluster may come in under the id and the name that it says (E1). Null: it may.
-/// Only the incarnation that the configuration pins comes in under a member's id. So a directory that was emptied under
-/// a known name never votes. A directory that has forgotten what it promised is refused, too.
-/// A copy of a directory carries the same incarnation. While the first process is connected, the copy is refused for
-/// its process number. Later it is refused for its number of starts, its lineage or the end of its log.
-/// Decides only; not thread-safe.
+/// Decides whether a peer of this member's cluster may connect under the id and the name that it claims. Each check
+/// returns a refusal, or null if the peer passes.
 /// </summary>
+/// <remarks>
+/// <para>Raft is safe only if a member remembers its votes and acknowledged entries. An emptied data directory, or an
+/// old copy of one, has forgotten them, so it must never act under the member's id (rule E1):</para>
+/// <list type="bullet">
+/// <item>The configuration records (pins) the random incarnation of each member's directory, and only that directory is
+/// admitted under the member's id. So a directory that was emptied under a known name never votes.</item>
+/// <item>A copy of a directory has the same incarnation. While the original process is connected, the copy is refused
+/// because its process number differs.</item>
+/// <item>Later, a directory that has forgotten what it promised is refused by its count of starts, by the processes of
+/// those starts, or by the end of its log.</item>
+/// </list>
+/// <para>The class only decides, and changes nothing. It is not thread-safe.</para>
+/// </remarks>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="memory">What the peers are known to have promised.</param>
-/// <param name="isUp">Whether a peer's control channel is up: tells "already running" from "its directory was
-/// emptied".</param>
+/// <param name="isUp">Returns whether a peer's control connection is open. That distinguishes a member that is already
+/// running from one whose directory was emptied.</param>
 internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<MemberId, bool> isUp)
 {
     private MemberIdentity Self => cluster.Self;
 
-    /// <summary>The same checks, whichever side dialled.</summary>
-    /// <param name="theirs">What the peer says.</param>
-    /// <param name="before">What was said under this id before.</param>
+    /// <summary>
+    /// Returns why the peer must be refused, or null if it may connect. The checks are the same, whichever side has
+    /// dialled.
+    /// </summary>
+    /// <param name="theirs">The peer's handshake.</param>
+    /// <param name="before">The last handshake that was accepted under the same id, if any.</param>
     public Refusal? OfPeer(PeerHello theirs, PeerHello? before)
     {
         bool theyFormed = theirs.ClusterId != 0;
@@ -41,8 +53,9 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     }
 
     /// <summary>
-    /// Both sides have formed, and the peer is in no configuration that is known here. If it may come in, it belongs to
-    /// a later one (E4), or waits to be taken in under a member's name.
+    /// Returns whether the peer is a guest: both sides have formed, but no configuration that is known here has the
+    /// peer. A guest is admitted if it belongs to a later configuration (rule E4), or if it waits to replace a member
+    /// of its name.
     /// </summary>
     public bool IsGuest(PeerHello theirs) =>
         cluster.IsFormed && theirs.ClusterId != 0 && cluster.Known.Find(theirs.From) is null;
@@ -65,7 +78,7 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
         {
             return namesake;
         }
-        // A proposal binds only members that have not formed: a formed member gives way to none.
+        // A proposed configuration binds only members that have not formed. A formed member never yields to one.
         if ((theyFormed || !formed) && theirs.PinnedForYou != 0 && theirs.PinnedForYou != Self.Incarnation)
         {
             return new Refusal(
@@ -82,7 +95,9 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
         return formed && theyFormed ? OfMemory(theirs) : null;
     }
 
-    /// <summary>A member that was added without a name brings one, and no other member may have it.</summary>
+    /// <summary>
+    /// Refuses a peer that takes a place which was added without a name, if another member already has the peer's name.
+    /// </summary>
     private Refusal? OfName(Member place, PeerHello theirs) =>
         place.Name.Length == 0 && cluster.Current.Members.Any(m => m.Name == theirs.Name)
             ? new Refusal(
@@ -96,7 +111,10 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             ? new Refusal(HelloVerdict.Forgot, $"{theirs.Name} has forgotten what it promised: {forgotten}")
             : null;
 
-    /// <summary>The caller may know an earlier directory of this member, which this one has never heard of.</summary>
+    /// <summary>
+    /// Returns the reason for refusing a caller that has dialled another member id. The caller may know an earlier
+    /// directory of this member, of which the present directory has never heard.
+    /// </summary>
     private string WrongAddressee(PeerHello theirs) =>
         ((cluster.IsFormed ? cluster.Find(theirs.To) : null) ?? theirs.Current?.Find(theirs.To))?.Name == Self.Name
         || theirs.To == InitialConfiguration.IdOf(Self.Token, Self.Name)
@@ -104,15 +122,15 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             : $"{Self.Name} ({Self.Id}) responds at this address, and the caller has dialled the member {theirs.To} there. If this repeats, check the peer URLs and the token";
 
     /// <summary>
-    /// A directory that has not formed, under the name of a member of a formed cluster. Null also for the member's own,
-    /// which only missed the moment.
+    /// Checks a peer that has not formed, but uses the name of a member of this formed cluster. Returns null if it is
+    /// that member's own directory, which has only missed the moment of formation.
     /// </summary>
     private Refusal? OfEmptied(PeerHello theirs)
     {
         KnownMembers known = cluster.Known;
         if (UnclaimedMember.For(known.Current, theirs.Name, theirs.PeerUrls) is { } place && place.Id != theirs.From)
         {
-            // The first directory that comes has the place, also before the leader has written that down.
+            // The first directory that connects gets the place, even before the leader has written that to the log.
             return OfName(place, theirs)
                 ?? (isUp(place.Id) ? Running(place, "another data directory") : (Refusal?)null)
                 ?? new Refusal(HelloVerdict.Unpinned, $"the cluster has a place for {theirs.Name}, which joins it now");
@@ -145,8 +163,8 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             { Role: MemberRole.Joining or MemberRole.Learner } place
         )
         {
-            // It waits to take over from a member that was removed since. The new place is for an empty directory. Only a
-            // standby's place can be taken over as it is (Topology/Replacement).
+            // The peer waits to replace a member that has since been removed. The new place is meant for an empty
+            // directory. Only a standby's place can be taken over as it is (Topology/Replacement).
             return new Refusal(
                 HelloVerdict.Removed,
                 $"the cluster has a new place for {theirs.Name} ({place.Id}), and this data directory belongs to {theirs.From}"
@@ -170,8 +188,9 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     }
 
     /// <summary>
-    /// A newcomer inherits the datacenter of the member that it replaces. If it stands in another one, that one could
-    /// acknowledge writes alone, and no proof would see it (E10). A member without a datacenter has its own name there.
+    /// Refuses a newcomer that names another datacenter than the member it replaces. It would inherit that member's
+    /// datacenter in the configuration, so its real datacenter could acknowledge writes alone without any check
+    /// noticing (rule E10). A member that names no datacenter has its own name in that field, and is exempt.
     /// </summary>
     private static Refusal? OfOtherDatacenter(Member named, PeerHello theirs) =>
         named.Datacenter != theirs.Datacenter
@@ -182,7 +201,10 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             )
             : null;
 
-    /// <summary>A newcomer needs a free place while it copies the data, unless it follows another newcomer (E11).</summary>
+    /// <summary>
+    /// Refuses a newcomer if the cluster is full, because it needs a free place while it copies the data. It needs none
+    /// if it replaces another newcomer of its name (rule E11).
+    /// </summary>
     private Refusal? OfFullCluster(PeerHello theirs) =>
         cluster.Current.Members.Count >= ConfigurationLimits.MaxMembers
         && !cluster.Current.Members.Any(m =>
@@ -195,13 +217,17 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             : null;
 
     /// <summary>
-    /// A newcomer is taken in under the id that it brings, so no other directory may ever have had that id. The id of a
-    /// place does not do: another directory may have come for the same place, and voted.
+    /// Returns whether the id is derived from this directory's own incarnation, so that no other directory can ever
+    /// have had it. A newcomer is added under the id that it brings, so that must hold. The id of a place in the
+    /// configuration is not good enough, because another directory may have taken the same place and voted.
     /// </summary>
     public static bool IsOwnId(MemberId id, string token, string name, ulong incarnation) =>
         id == InitialConfiguration.RejoinIdOf(token, name, incarnation);
 
-    /// <summary>Who comes under a member's id.</summary>
+    /// <summary>
+    /// Refuses a peer that claims a member's id with another directory than the pinned one, or while another process is
+    /// connected under that id.
+    /// </summary>
     private Refusal? OfIncarnation(Member entry, PeerHello theirs, PeerHello? before)
     {
         bool pinned = entry.Incarnation != 0;
@@ -233,13 +259,17 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     }
 
     /// <summary>
-    /// A directory of <paramref name="emptied"/> that had agreed to a proposal is gone before the cluster has formed.
+    /// Returns the reason for a refusal when <paramref name="emptied"/> had agreed to a proposed configuration, and
+    /// lost its directory before the cluster formed.
     /// </summary>
     private static string EmptiedTooEarly(string emptied, string witness) =>
         $"the data directory of {emptied} was emptied or replaced before the cluster had formed, and {witness} has agreed to an initial configuration with the old one; "
         + "if no member says that it is formed, stop all members, empty all data directories and start again";
 
-    /// <summary>Another directory is connected under this name, or this member itself has the name.</summary>
+    /// <summary>
+    /// Returns a refusal if another directory is connected under the peer's name, or if this member itself has that
+    /// name.
+    /// </summary>
     private Refusal? Running(PeerHello theirs)
     {
         foreach (Member member in cluster.Known.Under(theirs.Name))

@@ -7,13 +7,22 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// Who this member is to its peers, and who they are to it (E1, N5). The transport's threads and the host's ask here:
-/// everything is under one lock, and nothing in it waits.
-/// Before the cluster is formed, the <see cref="InitialAgreement"/> and <see cref="Rejoin"/> decide how this member
-/// gets into one, and <see cref="FormedClusters"/> says which of the two may. No member votes or campaigns before the initial configuration is agreed.
-/// Afterwards <see cref="Admission"/> decides which peers may connect.
+/// Gets this member into a cluster, and decides in each handshake what this member says about itself and whether the
+/// peer may connect (rules E1 and N5).
 /// </summary>
-/// <remarks>Channels exist only between two formed members of one cluster id.</remarks>
+/// <remarks>
+/// <para>A member has <i>formed</i> once its directory belongs to a cluster. Until then, <see cref="InitialAgreement"/>
+/// can form a new cluster with the other listed members, <see cref="Rejoin"/> can join an existing one, and
+/// <see cref="FormedClusters"/> says which of the two is allowed. Afterwards, <see cref="Admission"/> decides which
+/// peers may connect. A <i>hello</i> is what one side says in a handshake.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>No member votes or campaigns before the initial configuration is agreed.</item>
+/// <item>Channels exist only between two formed members with the same cluster id.</item>
+/// <item>The threads of the transport and of the host call this class. One lock guards its state and its helpers, and
+/// nothing waits while it holds that lock.</item>
+/// </list>
+/// </remarks>
 internal sealed class ClusterFormation : IPeerGate
 {
     private readonly object gate = new();
@@ -34,18 +43,25 @@ internal sealed class ClusterFormation : IPeerGate
     private readonly TokenExchange tokens;
     private readonly Signal changed;
 
-    /// <summary>Why the host's check has not let this member form a cluster; null: it has, or there is none.</summary>
+    /// <summary>
+    /// Why the host's check does not let this member form a cluster. It is null if the check has passed, or if there is
+    /// none.
+    /// </summary>
     private string? refusal;
 
-    /// <param name="identity">Already flushed (E1), unless it only stands in: what is said in a hello is kept.</param>
-    /// <param name="process">Random number of this life of the process: tells a second process with a copy of the
-    /// directory from this one.</param>
-    /// <param name="initial">Forming: the list. Formed: the configuration at the base of the log.</param>
-    /// <param name="localState">What the directory holds.</param>
-    /// <param name="isUp">Whether a peer's control channel is up: tells "already running" from "its directory was
-    /// emptied".</param>
-    /// <param name="changed">Set whenever something that the host looks at changes.</param>
-    /// <param name="log">Where refusals go.</param>
+    /// <summary>Creates the state of a member that has just opened its data directory.</summary>
+    /// <param name="identity">The directory's identity. It must be flushed already, because what a hello says must
+    /// survive a crash (rule E1). The exception is a temporary identity that stands in for a damaged or outdated
+    /// directory.</param>
+    /// <param name="process">The random number of this process. Peers use it to recognize a second process that runs on
+    /// a copy of the directory.</param>
+    /// <param name="initial">The listed members if this member has not formed, and otherwise the configuration at the
+    /// base of its log.</param>
+    /// <param name="localState">What the directory holds, and what the options say.</param>
+    /// <param name="isUp">Returns whether a peer's control connection is open. That distinguishes a member that is
+    /// already running from one whose directory was emptied.</param>
+    /// <param name="changed">Is set whenever something changes that the host reads from this object.</param>
+    /// <param name="log">The logger for refusals.</param>
     public ClusterFormation(
         MemberIdentity identity,
         ulong process,
@@ -91,13 +107,14 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// Grows when the configuration may have to hold something else: a peer said it, or another one gave it up.
+    /// A counter that grows whenever <see cref="Improved"/> may have a new result, because a peer has reported
+    /// something new, or another peer has given something up.
     /// </summary>
     public long Version => heard.Version + TargetsVersion;
 
     /// <summary>
-    /// The proposal that should be on disk and is not: the host writes it down and calls <see cref="Hold"/>; only then
-    /// it is announced.
+    /// The proposed initial configuration that the host must write to disk next, or null. The host then calls
+    /// <see cref="Hold"/>, and only after that is the proposal announced.
     /// </summary>
     public Configuration? Wanted
     {
@@ -124,7 +141,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Not formed: how this directory joins the cluster that has formed without it (E1), or null.</summary>
+    /// <summary>
+    /// How this directory joins a cluster that has formed without it (rule E1). It is null until that is decided, and
+    /// after this member has formed.
+    /// </summary>
     public JoinDecision? Joining
     {
         get
@@ -138,7 +158,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Not formed: a member of a cluster has called this one, or has responded to it.</summary>
+    /// <summary>
+    /// True if a member of an existing cluster has called this one, or has responded to it. It matters only before this
+    /// member has formed.
+    /// </summary>
     public bool HasHeardOfCluster
     {
         get
@@ -150,7 +173,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Only the host's check keeps this member from forming an empty cluster: no member with data is in sight.</summary>
+    /// <summary>
+    /// True if no member with data is in sight, so that only the host's check keeps this member from forming an empty
+    /// cluster.
+    /// </summary>
     public bool AwaitsCheck
     {
         get
@@ -170,27 +196,29 @@ internal sealed class ClusterFormation : IPeerGate
     public string? LearnedToken => tokens.Learned;
 
     /// <summary>
-    /// What shows that this member's cluster is a second one, and that both serve (N6). Then this member must end. Null:
-    /// nothing does. Any thread may read it.
+    /// The evidence that this member has formed a second cluster beside its original one, and that both serve (rule
+    /// N6). This member must then stop. It is null if there is no such evidence. Any thread may read it.
     /// </summary>
     public string? SecondCluster { get; private set; }
 
     /// <summary>
-    /// What shows that a restored or recovered cluster has taken the place of this member's (H4). Then this member must end.
-    /// It is null if nothing does. Any thread may read it.
+    /// The evidence that a restored or recovered cluster has replaced this member's cluster (rule H4). This member must
+    /// then stop. It is null if there is no such evidence. Any thread may read it.
     /// </summary>
     public string? Successor { get; private set; }
 
     /// <summary>
-    /// A formed peer says that this directory has forgotten what it promised, or belongs to no member any more. Then
-    /// this directory must not take part (E1). Null: no peer says so.
+    /// The refusal of a formed peer which says that this directory has forgotten what it promised, or no longer belongs
+    /// to a member. The directory must then not take part (rule E1). It is null if no peer says so.
     /// </summary>
     public string? Accusation => responses.Accusation;
 
     /// <inheritdoc cref="PeerResponses.IsRemoved"/>
     public bool IsRemoved => responses.IsRemoved;
 
-    /// <summary>Every other voter has said what it thinks of this directory.</summary>
+    /// <summary>
+    /// True once every other voter has responded to a handshake, and so has accepted or refused this directory.
+    /// </summary>
     public bool AllResponded
     {
         get
@@ -205,7 +233,7 @@ internal sealed class ClusterFormation : IPeerGate
     /// <inheritdoc cref="PeerResponses.NamedALeader"/>
     public bool HeardOfLeader => responses.NamedALeader;
 
-    /// <summary>Every other voter has responded, and no response so far named a leader.</summary>
+    /// <summary>True if every other voter has responded, and no response so far has named a leader.</summary>
     public bool FoundNoLeader
     {
         get
@@ -217,7 +245,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Grows when <see cref="Targets"/> changes.</summary>
+    /// <summary>A counter that grows whenever <see cref="Targets"/> changes.</summary>
     public long TargetsVersion
     {
         get
@@ -229,7 +257,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Whom to connect to.</summary>
+    /// <summary>The peers to which the transport should connect, with their addresses.</summary>
     public IReadOnlyList<PeerTarget> Targets
     {
         get
@@ -253,7 +281,9 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Who waits to be taken in under the name of a member (E1).</summary>
+    /// <summary>
+    /// The peers that have a new data directory, and wait to replace the member of their name (rule E1).
+    /// </summary>
     public IReadOnlyList<Member> Newcomers
     {
         get
@@ -265,7 +295,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary><see cref="Problem"/> is a refusal, which the log has already.</summary>
+    /// <summary>True if <see cref="Problem"/> is a refusal, which has already been logged.</summary>
     public bool IsRefused
     {
         get
@@ -277,7 +307,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>What formation waits for, or who refuses this member and why; null when nothing is wrong.</summary>
+    /// <summary>
+    /// A text that says what formation waits for, or which peer refuses this member and why. It is null if nothing is
+    /// wrong.
+    /// </summary>
     public string? Problem
     {
         get
@@ -305,8 +338,8 @@ internal sealed class ClusterFormation : IPeerGate
 
     private bool MayForm => refusal is null && formed.MayForm(agreement.HeldId);
 
-    /// <summary>The host's check has ended.</summary>
-    /// <param name="obstacle">Why this member must not form a cluster; null: it may.</param>
+    /// <summary>Records the result of the host's check of whether a new cluster may form.</summary>
+    /// <param name="obstacle">Why this member must not form a cluster, or null if it may.</param>
     public void Checked(string? obstacle)
     {
         lock (gate)
@@ -327,7 +360,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// The proposal is on disk: every hello from now on says so, and the peers should be called at once.
+    /// Records that the proposal is on disk. Every hello announces it from now on, so the host should call the peers at
+    /// once.
     /// </summary>
     public void Hold(Configuration proposal)
     {
@@ -337,7 +371,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>The decision is on disk: from now on this member is one of a formed cluster.</summary>
+    /// <summary>
+    /// Records that the agreed configuration is on disk. From now on, this member belongs to the formed cluster
+    /// <paramref name="id"/>.
+    /// </summary>
     public void Formed(ulong id, StartCount startsSince)
     {
         lock (gate)
@@ -347,11 +384,11 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>The configurations in the log, ascending, and how far it is known to be committed.</summary>
-    /// <returns>
-    /// Members whose connections must end: another directory than the pinned one holds them, they are too old, or they
-    /// must hear again where this member is.
-    /// </returns>
+    /// <summary>
+    /// Takes over the configurations that the log holds now, in ascending order, and the log's commit index.
+    /// </summary>
+    /// <returns>The members whose connections must be closed: another directory than the pinned one holds the
+    /// connection, their version is too old, or they must hear this member's address again.</returns>
     public IReadOnlyList<MemberId> Adopt(IReadOnlyList<ConfigurationAt> history, long commit)
     {
         lock (gate)
@@ -359,7 +396,7 @@ internal sealed class ClusterFormation : IPeerGate
             Member? before = cluster.Known.Current.Find(cluster.Self.Id);
             cluster.Known.Adopt(history, commit);
             addresses.Adopt(cluster.Known.Committed, cluster.Known.CommittedIndex, cluster.Known.Current);
-            // A member that is gone is not dialled any more, so no later dial would clear its problem.
+            // A removed member is not dialled any more, so no later handshake would clear its problem.
             problems.ForgetAllBut(cluster.IsDialled);
             IReadOnlyList<MemberId> unfit = heard.TakeUnfit();
             return addresses.IsForgotten(before, cluster.Known.Current)
@@ -369,8 +406,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// What the next hellos say of this member: the leader that it follows or is, with a quorum, and the end of its
-    /// log.
+    /// Sets what the next hellos say about this member: the leader with a quorum that it follows or is, and the last
+    /// index of its log.
     /// </summary>
     public void Report(MemberId leading, long last)
     {
@@ -384,7 +421,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>From now on, a member of one of these earlier clusters is told that this cluster has replaced it (H4).</summary>
+    /// <summary>
+    /// Sets the earlier clusters that this one has replaced. From now on, a member of one of them is told so in its
+    /// handshake (rule H4).
+    /// </summary>
     public void Announce(IReadOnlyList<EarlierCluster> replaced)
     {
         lock (gate)
@@ -393,7 +433,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>The peer's log holds this entry, flushed, and it is committed (E1).</summary>
+    /// <summary>
+    /// Records that the peer has flushed the log up to this committed index. The peer is refused if it later comes back
+    /// with less (rule E1).
+    /// </summary>
     public void Acknowledged(MemberId peer, long index)
     {
         lock (gate)
@@ -403,7 +446,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// The peer refused what it had acknowledged: its next hello is refused (E1). False: that was said already.
+    /// Records that the peer lacks entries that it had acknowledged, so that its next hello is refused (rule E1).
+    /// Returns false if that was already recorded.
     /// </summary>
     public bool Forgot(MemberId peer)
     {
@@ -413,7 +457,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>What is to be written down of the peers since the last call, or null.</summary>
+    /// <summary>
+    /// Returns the encoded memory of the peers for the host to write to disk, or null if nothing needs to be written
+    /// since the last call.
+    /// </summary>
     public byte[]? TakePeersToWrite()
     {
         lock (gate)
@@ -423,7 +470,9 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// The configuration as it should be after what was heard: standbys that are not pinned yet, URLs that changed. Null: as it is. The voters stay the same, so no quorum changes; the leader proposes it (N5).
+    /// Returns the configuration with what the handshakes have revealed, such as the incarnations of unpinned standbys
+    /// and changed URLs, or null if nothing changes. The leader proposes it. The voters stay the same, so no quorum
+    /// changes (rule N5).
     /// </summary>
     public Configuration? Improved()
     {
@@ -442,7 +491,9 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>The version of the protocol that this member speaks with another; 0: that one was not heard.</summary>
+    /// <summary>
+    /// Returns the protocol version that this member uses with a peer, or 0 if that peer has not been heard.
+    /// </summary>
     public int VersionWith(MemberId peer)
     {
         lock (gate)
@@ -451,7 +502,9 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Where clients reach another member, by its own word; empty: it was not heard.</summary>
+    /// <summary>
+    /// Returns the client URLs from a peer's last hello. The list is empty if that peer has not been heard.
+    /// </summary>
     public IReadOnlyList<string> ClientUrlsOf(MemberId peer)
     {
         lock (gate)
@@ -486,7 +539,8 @@ internal sealed class ClusterFormation : IPeerGate
                 return aboutToken;
             }
             NoteClusterOf(hello, isResponse: false);
-            // To an older member, today's configuration would be bytes that it does not know.
+            // A member with an older version could not decode the current configuration, so it is answered like a
+            // stranger.
             bool belongs = match.Mismatch(hello) is null && validator.OfVersion(hello) is null;
             (HelloVerdict verdict, string reason) = validator.Validate(hello, out news);
             return new HelloResponse(
@@ -521,7 +575,10 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Before the peer is let in or refused: a cluster that refuses this member exists all the same (N6).</summary>
+    /// <summary>
+    /// Notes what a hello reveals about other clusters. This happens before the peer is admitted or refused, because a
+    /// cluster that refuses this member exists all the same (rule N6).
+    /// </summary>
     private void NoteClusterOf(PeerHello theirs, bool isResponse)
     {
         if (!cluster.IsFormed)

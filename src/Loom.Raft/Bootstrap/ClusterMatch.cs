@@ -4,16 +4,19 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// Whether a peer belongs to the cluster of this member (N5): the same token, the same cluster id or list, the same
-/// backup. Decides only.
+/// Decides whether a peer belongs to the same cluster as this member. The two must have the same token, and the same
+/// cluster id or, before they have formed, the same list of members and the same backup (rule N5). The class changes
+/// nothing.
 /// </summary>
 /// <param name="cluster">What this member knows of its cluster.</param>
-/// <param name="seeking">This member joins a cluster that has formed, and takes no part in forming one.</param>
+/// <param name="seeking">True if this member only joins an existing cluster, and takes no part in forming one.</param>
 internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
 {
     private string Name => cluster.Self.Name;
 
-    /// <summary>Why the two are not of one cluster; null: they are, as far as the hello tells.</summary>
+    /// <summary>
+    /// Returns why the peer is not of this member's cluster, or null if it is, as far as its hello shows.
+    /// </summary>
     public Refusal? Mismatch(PeerHello theirs)
     {
         if (theirs.TokenHash != cluster.TokenHash)
@@ -38,7 +41,8 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     }
 
     /// <summary>
-    /// The peer's cluster has formed, and it is the one of this member, or the one that this member was listed for.
+    /// Returns whether the peer has formed, and its cluster is this member's, or the one for which this member's list
+    /// was made.
     /// </summary>
     public bool IsOfFormed(PeerHello theirs) =>
         theirs.ClusterId != 0
@@ -51,11 +55,16 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         );
 
     /// <summary>
-    /// The caller's cluster has a leader, and knows this member's name and address with another directory (N6). So this
-    /// directory was empty, and formed a cluster while that one could not be heard. A cluster that began from a backup
-    /// was meant to be a new one, unless the caller's began from that backup in the same way: then an option was left in
-    /// place. A caller that this cluster knows proves nothing: else each cluster could end the other.
+    /// Returns whether the caller's cluster is the one to which this member really belongs, so that this member has
+    /// formed a second cluster by mistake (rule N6).
     /// </summary>
+    /// <remarks>
+    /// <para>That is so if the caller's cluster has a leader, and knows this member's name and address with another
+    /// directory. This directory was then empty, and formed a cluster while the first one could not be heard.</para>
+    /// <para>A cluster that started from a backup was meant to be a new one. The exception is that the caller's cluster
+    /// started from the same backup in the same way, because then the restore option was merely left in place. A caller
+    /// that this cluster knows as a member proves nothing, or each cluster could stop the other.</para>
+    /// </remarks>
     public bool IsOfFirstCluster(PeerHello theirs) =>
         cluster.IsFormed
         && (cluster.Self.Origin == 0 || cluster.Self.Origin == theirs.Origin)
@@ -70,15 +79,17 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         && CameFromFlagsOf(theirs);
 
     /// <summary>
-    /// The peer's cluster was restored or recovered from this member's, and has had a leader (H4). The claim must prove this
-    /// cluster's token, so a stranger who has only seen its id cannot stop a member.
+    /// Returns whether the peer's cluster was restored or recovered from this member's, and has had a leader (rule H4).
+    /// The claim must prove this cluster's token, so that a stranger who has only seen the cluster id cannot stop a
+    /// member.
     /// </summary>
     public bool IsOfSuccessor(PeerHello theirs) =>
         cluster.IsFormed && theirs.Replaced.Contains(new(cluster.Id, LeaderNote.ProofOf(cluster.TokenHash)));
 
     /// <summary>
-    /// This directory got into its cluster by a list alone, and that list is one of the caller's cluster. One address in
-    /// common is not enough: a machine moves to another cluster, or an operator mistypes an address there.
+    /// Returns whether this directory got into its cluster by its list of members alone, and that list describes the
+    /// caller's cluster. One address in common is not enough, because a machine may move to another cluster, or an
+    /// operator may mistype an address there.
     /// </summary>
     private bool CameFromFlagsOf(PeerHello theirs) =>
         cluster.Self.Id == InitialConfiguration.IdOf(cluster.Self.Token, Name)
@@ -90,26 +101,30 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
 
     private IReadOnlyList<string> UrlsOf(Member listed) => (cluster.Current.Find(listed.Id) ?? listed).PeerUrls;
 
-    /// <summary>
-    /// One of the two has formed, and has a place for the other. The members of a running cluster change, so its first
-    /// list says little: a list counts only where a cluster forms. A stranger who knows no more than the token has no
-    /// place, and is told nothing.
-    /// </summary>
+    /// <summary>Returns whether one of the two sides has formed, and has a place for the other.</summary>
+    /// <remarks>
+    /// The members of a running cluster change, so its first list says little. Lists are compared only while a cluster
+    /// forms. A stranger who knows only the token has no place, and is told nothing.
+    /// </remarks>
     private bool IsExpected(PeerHello theirs) =>
         cluster.IsFormed
             ? HasPlace(cluster.Current, theirs.Name, theirs.PeerUrls)
             : theirs.Current is { } formed && (seeking || HasPlace(formed, Name, cluster.OwnUrls));
 
-    /// <summary>The cluster has a member of this name at one of these addresses, or waits for one.</summary>
+    /// <summary>
+    /// Returns whether the cluster has a member of this name at one of these addresses, or is waiting for such a
+    /// member.
+    /// </summary>
     public static bool HasPlace(Configuration formed, string name, IReadOnlyList<string> urls) =>
         UnclaimedMember.For(formed, name, urls) is not null
         || formed.Members.Any(m => m.Name == name && m.PeerUrls.Any(urls.Contains));
 
-    /// <summary>
-    /// For two sides that are not both formed. A member restored from a backup forms a cluster only with members
-    /// restored from the same backup in the same way. Only the logs of these members all begin at the same place.
-    /// An empty directory does not form a cluster with them; it joins one that has formed (E1).
-    /// </summary>
+    /// <summary>Refuses a peer that started from another backup, when the two sides have not both formed.</summary>
+    /// <remarks>
+    /// A member that was restored from a backup forms a cluster only with members that were restored from the same
+    /// backup in the same way, because only their logs start at the same place. An empty directory forms no cluster
+    /// with them, but may join one that has formed (rule E1).
+    /// </remarks>
     private Refusal? OfOrigin(PeerHello theirs, bool formed)
     {
         ulong origin = cluster.Self.Origin;
@@ -130,7 +145,10 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         );
     }
 
-    /// <summary>S8: a member of the lost cluster comes back, and a new cluster has begun from what was left.</summary>
+    /// <summary>
+    /// Returns the reason for refusing a member of another formed cluster. It has its own text for a member of a lost
+    /// cluster that returns after a new one was restored from what was left (rule S8).
+    /// </summary>
     private string OfOtherCluster(PeerHello theirs)
     {
         (string? old, string? now) = (cluster.Self.Origin, theirs.Origin) switch
@@ -153,7 +171,8 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     }
 
     /// <summary>
-    /// A cluster has formed, so its members do not look at their lists any more: only the newcomer's can be changed.
+    /// Returns the advice for a newcomer whose list does not match a formed cluster. Formed members ignore their lists,
+    /// so only the newcomer's list can be changed.
     /// </summary>
     private static string OtherThanFormed(string newcomer, IReadOnlyList<Member> members, IReadOnlyList<Member> listed)
     {

@@ -5,18 +5,23 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// The settings that a cluster forms with (E13): the values on which the options of all voters agree. So no election
-/// decides between the options of two members. Hellos carry settings as "name=value".
+/// Determines the cluster-wide settings with which a cluster forms: the values on which the options of all voters
+/// agree. So the outcome of an election never decides between the options of two members (rule E13). Hellos carry each
+/// setting as "name=value".
 /// </summary>
-/// <param name="Offered">What the options of this member give.</param>
-/// <param name="ReadLease">How long a read lease lasts where the voters have only switched leases on.</param>
+/// <param name="Offered">The settings from this member's options, each as "name=value".</param>
+/// <param name="ReadLease">The duration of a read lease if the voters have only switched leases on, without naming
+/// one.</param>
 internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan ReadLease)
 {
     private const string LeasesOn = $"{ClusterSettings.ReadLeases}={ClusterSettings.On}";
 
     public static FirstSettings None { get; } = new([], TimeSpan.Zero);
 
-    /// <summary>The settings of a configuration, from which <see cref="With"/> makes it again.</summary>
+    /// <summary>
+    /// Returns the settings of a configuration as "name=value". <see cref="With"/> rebuilds the configuration from
+    /// them.
+    /// </summary>
     public static string[] Of(Configuration configuration) =>
         [
             .. configuration
@@ -24,15 +29,20 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
                 .Select(name => $"{name}={configuration.Setting(name)}"),
         ];
 
-    /// <summary>A list of members with these settings. A text that a configuration cannot hold is left out.</summary>
+    /// <summary>
+    /// Returns the list of members with these settings applied. A setting that a configuration cannot hold is left out.
+    /// </summary>
     public static Configuration With(Configuration list, IEnumerable<string> settings) =>
         settings.Aggregate(list, (configuration, setting) =>
             (setting.Split('=', 2) is [var name, var value] ? configuration.WithSetting(name, value) : null)
             ?? configuration
         );
 
-    /// <summary>What is left of the offer where the list has the settings of a backup: a default replaces none of them.</summary>
-    /// <param name="restored">That list.</param>
+    /// <summary>
+    /// Returns the offer for a cluster that is restored from a backup. A setting of the backup is replaced only by a
+    /// value that the operator has chosen, and never by a default.
+    /// </summary>
+    /// <param name="restored">The list of members, with the settings of the backup.</param>
     /// <param name="chosen">The names of the settings that the operator has chosen.</param>
     public FirstSettings Beside(Configuration restored, IReadOnlyList<string> chosen) =>
         this with
@@ -46,7 +56,7 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
             ],
         };
 
-    /// <summary>What this member and all of these voters offer.</summary>
+    /// <summary>Returns the settings that this member and all of these voters offer with the same value.</summary>
     public IEnumerable<string> AgreedWith(IEnumerable<PeerHello> voters) =>
         Offered.Where(setting => voters.All(voter => voter.Settings.Contains(setting))).Select(WithLeaseDuration);
 

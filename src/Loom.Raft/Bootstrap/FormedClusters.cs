@@ -3,17 +3,24 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// The clusters that an empty directory has heard of, and which of them it may join (N6). The flags of a member may be
-/// older than its cluster's members, so the list alone does not say that no cluster exists. The members of a cluster
-/// call each other all the time. So an empty directory first listens, and forms nothing once it has heard one of them.
-/// Decides only. Not thread-safe.
+/// Keeps an empty directory from forming a second cluster. It collects the existing clusters that the directory hears
+/// of, and chooses the one to join (rule N6).
 /// </summary>
+/// <remarks>
+/// <para>A member's options may be older than the membership of its cluster, so its list alone does not prove that no
+/// cluster exists. But the members of a cluster dial each other all the time. So an empty directory first listens, and
+/// forms nothing once it has heard one of them.</para>
+/// <para>The class only decides, and does no I/O. It is not thread-safe.</para>
+/// </remarks>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="match">Says whether a peer's cluster could be this member's.</param>
-/// <param name="isListening">The host has yet to call <see cref="EndListening"/>.</param>
+/// <param name="isListening">True if the host has yet to call <see cref="EndListening"/>.</param>
 internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bool isListening)
 {
-    /// <summary>One more is not noted. By then the first ones forbid to form.</summary>
+    /// <summary>
+    /// The maximum number of formed peers that are remembered. Further ones are ignored, because the first ones already
+    /// prevent a formation.
+    /// </summary>
     private const int MaxWitnesses = 256;
 
     private readonly List<Witness> witnesses = [];
@@ -22,23 +29,33 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     /// <summary>How strong the claim of a cluster on this directory is, the weakest first.</summary>
     private enum Claim
     {
-        /// <summary>It calls this member by its name, and the list or the token is another cluster's.</summary>
+        /// <summary>
+        /// The cluster calls this member by its name, but this member's list or token is that of another cluster.
+        /// </summary>
         Foreign,
 
-        /// <summary>It calls, and was formed with this list, or the list names no other member.</summary>
+        /// <summary>
+        /// The cluster calls this member, and was formed with this member's list, or that list names no other member.
+        /// </summary>
         Calls,
 
-        /// <summary>It responds at an address of the list.</summary>
+        /// <summary>The cluster responds at an address of this member's list.</summary>
         Listed,
     }
 
-    /// <summary>This directory's cluster, by what was heard so far; null: none is heard, or it is not clear which one.</summary>
+    /// <summary>
+    /// The id of this directory's cluster, by what was heard so far. It is null if no cluster was heard, or if it is
+    /// unclear which one is meant.
+    /// </summary>
     public ulong? Own => Strongest() is [{ Claim: not Claim.Foreign } only] ? only.Cluster : null;
 
-    /// <summary>The cluster to join, once all have had the time to call.</summary>
+    /// <summary>The id of the cluster to join. It is null until all members have had the time to call.</summary>
     public ulong? Chosen => isListening ? null : Own;
 
-    /// <summary>Why this directory neither forms a cluster nor joins one; null: nothing of that kind is wrong.</summary>
+    /// <summary>
+    /// A text that says why the clusters that were heard let this directory neither form nor join one, or null if there
+    /// is no such conflict.
+    /// </summary>
     public string? Obstacle =>
         Strongest() switch
         {
@@ -51,22 +68,22 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
             _ => null,
         };
 
-    /// <summary>Every member that knows this one has had the time to call.</summary>
+    /// <summary>Records that every member that knows this one has had the time to call.</summary>
     public void EndListening() => isListening = false;
 
-    /// <summary>Whether this directory may take part in forming a cluster.</summary>
-    /// <param name="proposal">The id of the cluster that it has agreed to; 0: none.</param>
+    /// <summary>Returns whether this directory may take part in forming a cluster.</summary>
+    /// <param name="proposal">The cluster id of the proposal to which it has agreed, or 0 if there is none.</param>
     public bool MayForm(ulong proposal)
     {
         return !isListening && witnesses.TrueForAll(witness => witness.Cluster == proposal);
     }
 
-    /// <summary>A peer has called, or has responded to a call.</summary>
+    /// <summary>Notes the cluster of a peer that has called this member, or has responded to it.</summary>
     public void Hear(PeerHello theirs, bool isResponse)
     {
         if (theirs.ClusterId == 0)
         {
-            // The operator has emptied that directory, too.
+            // The operator has emptied that peer's directory too, so its old cluster no longer counts.
             _ = witnesses.RemoveAll(witness =>
                 !theirs.Seeking && witness.Name == theirs.Name && witness.Incarnation != theirs.Incarnation
             );
@@ -92,13 +109,14 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
                 : theirs.ConfigurationHash == cluster.ListHash || cluster.Initial.Members.Count == 1 ? Claim.Calls
                 : Claim.Foreign;
         }
-        // A restore and a token of one's own both say that another cluster is meant. The default token says nothing.
+        // A restore and a token of its own both show that the operator means a different cluster. The default token
+        // shows nothing.
         bool isNewCluster =
             cluster.Self.Origin != 0 || (theirs.TokenHash != cluster.TokenHash && !cluster.HasDefaultToken);
         return callsByName && !isNewCluster ? Claim.Foreign : null;
     }
 
-    /// <summary>One witness for each of the clusters with the strongest claim.</summary>
+    /// <summary>Returns one peer for each of the clusters with the strongest claim.</summary>
     private Witness[] Strongest()
     {
         Claim most = witnesses.Select(witness => witness.Claim).DefaultIfEmpty().Max();

@@ -3,13 +3,14 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// Checks what a peer says of itself, whichever side dialled: whether it belongs to this cluster, and may come in.
-/// Learns from every peer that may. Not thread-safe.
+/// Checks a peer's hello, whichever side has dialled: whether the peer belongs to this cluster, and whether it may
+/// connect. It records the hello of each peer that passes. It is not thread-safe.
 /// </summary>
 internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match, Admission admission, HeardPeers heard)
 {
-    /// <param name="theirs">What the peer says.</param>
-    /// <param name="news">A member said what was not known here.</param>
+    /// <summary>Returns the verdict on a peer's hello, and the reason if the peer is refused.</summary>
+    /// <param name="theirs">The peer's hello.</param>
+    /// <param name="news">True if a member has reported something that was not known here.</param>
     public (HelloVerdict Verdict, string Reason) Validate(PeerHello theirs, out bool news)
     {
         news = false;
@@ -36,7 +37,10 @@ internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match
         return (takesPart ? HelloVerdict.Accepted : HelloVerdict.Forming, "");
     }
 
-    /// <summary>What such a member lacks, in words that mean the same in both logs.</summary>
+    /// <summary>
+    /// Refuses a peer whose version is too old for the cluster's feature level. The reason names the peer, so that it
+    /// means the same in the logs of both sides.
+    /// </summary>
     public Refusal? OfVersion(PeerHello theirs)
     {
         return cluster.IsFormed && theirs.Speaks.Newest < cluster.Current.FeatureLevel
@@ -48,8 +52,8 @@ internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match
     }
 
     /// <summary>
-    /// A peer that responded in place of the member that was dialled. It may be a newcomer, and then it is dialled by
-    /// its own id from now on.
+    /// Handles a peer that has responded in place of the member that was dialled. If it is an acceptable newcomer, it
+    /// is dialled under its own id from now on.
     /// </summary>
     public void MeetSuccessor(PeerHello theirs)
     {

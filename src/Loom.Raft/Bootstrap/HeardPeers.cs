@@ -6,8 +6,8 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// What the peers that were let in said of themselves, each in its last hello. Passes it on to where it counts: the
-/// agreement while the cluster forms, and the memory of the peers afterwards. Not thread-safe.
+/// Keeps the last hello of each admitted peer, and passes it on: to the agreement while the cluster forms, and
+/// afterwards to the memory of the peers and to their addresses. It is not thread-safe.
 /// </summary>
 internal sealed class HeardPeers(
     ClusterView cluster,
@@ -23,12 +23,12 @@ internal sealed class HeardPeers(
     private long version;
 
     /// <summary>
-    /// Grows when a peer said something that the configuration may have to hold (a standby's incarnation, URLs).
-    /// Any thread.
+    /// A counter that grows when a peer reports something that may belong in the configuration, such as a standby's
+    /// incarnation or new URLs. Any thread may read it.
     /// </summary>
     public long Version => Interlocked.Read(ref version);
 
-    /// <summary>The newest feature level that a member speaks; 0: it is not connected.</summary>
+    /// <summary>Returns the newest feature level that a member supports, or 0 if it is not connected.</summary>
     public int LevelOf(MemberId member) =>
         member == cluster.Self.Id ? FeatureLevel.Newest
         : isUp(member) && Find(member) is { } hello ? hello.Speaks.Newest
@@ -36,7 +36,9 @@ internal sealed class HeardPeers(
 
     public PeerHello? Find(MemberId peer) => heard.GetValueOrDefault(peer);
 
-    /// <summary>A member was let in. True: it said what was not known.</summary>
+    /// <summary>
+    /// Records the hello of an admitted member. Returns true if it says something that was not known.
+    /// </summary>
     public bool Learn(PeerHello theirs)
     {
         bool news =
@@ -47,7 +49,8 @@ internal sealed class HeardPeers(
             || !before.PeerUrls.SequenceEqual(theirs.PeerUrls)
             || !before.ClientUrls.SequenceEqual(theirs.ClientUrls);
         heard[theirs.From] = theirs;
-        // Forming, not only news: what was heard before may have been dropped for a proposal that has been left since.
+        // While forming, pass on every hello and not only news. The agreement may have dropped an earlier one because
+        // of a proposal that it has since abandoned.
         if (!cluster.IsFormed)
         {
             agreement.Hear(theirs);
@@ -73,10 +76,14 @@ internal sealed class HeardPeers(
     }
 
     /// <summary>
-    /// Members that were let in with another directory than the one that is pinned by now. Two directories may have come
-    /// for one place, each to another member. And members that are too old for the feature level that the log has by now.
-    /// They are forgotten here: each must say anew who it is.
+    /// Returns the connected members that no longer fit the configuration, and forgets their hellos, so that each must
+    /// introduce itself again.
     /// </summary>
+    /// <remarks>
+    /// A member does not fit if it was admitted with another directory than the one that is now pinned. That happens
+    /// when two directories come for one place, each to a different member. Nor does it fit if its version is too old
+    /// for the feature level that the log now has.
+    /// </remarks>
     public IReadOnlyList<MemberId> TakeUnfit()
     {
         List<MemberId> unfit = [];
@@ -97,14 +104,18 @@ internal sealed class HeardPeers(
         return unfit;
     }
 
-    /// <summary>A guest was let in. False: too many wait already.</summary>
+    /// <summary>
+    /// Records the hello of an admitted guest, which is a peer that no known configuration has. Returns false if too
+    /// many guests are already waiting.
+    /// </summary>
     public bool LearnGuest(PeerHello theirs)
     {
         if (!cluster.Known.Welcome(theirs))
         {
             return false;
         }
-        // What it speaks counts once it is a member, also if it says nothing more until then.
+        // Keep the hello, because the guest's version counts once it is a member, even if it sends no other hello until
+        // then.
         heard[theirs.From] = theirs;
         ForgetStrangers();
         Remember(theirs);
@@ -112,7 +123,10 @@ internal sealed class HeardPeers(
         return true;
     }
 
-    /// <summary>So that guests who come and go do not add up.</summary>
+    /// <summary>
+    /// Forgets the hellos of peers that are neither members nor guests, so that guests who come and go do not
+    /// accumulate.
+    /// </summary>
     private void ForgetStrangers()
     {
         foreach (MemberId id in heard.Keys.ToArray())
@@ -124,7 +138,10 @@ internal sealed class HeardPeers(
         }
     }
 
-    /// <summary>The cluster has formed without this member, whatever else the peer thinks of it.</summary>
+    /// <summary>
+    /// Records that the peer's cluster has formed without this member. That counts whether or not the peer is then
+    /// admitted.
+    /// </summary>
     public void LearnFormed(PeerHello theirs)
     {
         rejoin.Hear(theirs);
@@ -132,7 +149,9 @@ internal sealed class HeardPeers(
     }
 
     /// <summary>
-    /// The configuration as it should be after what was heard: standbys that are not pinned yet, URLs that changed. Null: as it is. The voters stay the same, so no quorum changes; the leader proposes it (N5).
+    /// Returns the configuration with what the handshakes have revealed, such as the incarnations of unpinned standbys
+    /// and changed URLs, or null if nothing changes. The leader proposes it. The voters stay the same, so no quorum
+    /// changes (rule N5).
     /// </summary>
     /// <param name="ownUrls">The client URLs of this member.</param>
     public Configuration? Improve(IReadOnlyList<string> ownUrls)
@@ -153,12 +172,16 @@ internal sealed class HeardPeers(
         {
             return member;
         }
-        // Of two that bring one name at once, one stays without, and does not become a voter.
+        // If two new members bring the same name at once, one of them stays without a name, and does not become a
+        // voter.
         bool isNamed = member.Name.Length > 0 || names.Add(hello.Name);
         return Improve(isNamed ? Named(member, hello) : member, hello.Incarnation, hello.ClientUrls);
     }
 
-    /// <summary>Who added the member may have left its name and its datacenter to itself.</summary>
+    /// <summary>
+    /// Fills in the name and the datacenter from the member's hello, if the operator has left them empty when adding
+    /// it.
+    /// </summary>
     private static Member Named(Member member, PeerHello hello) =>
         member with
         {

@@ -5,31 +5,31 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// How the voters of an unformed cluster come to one initial configuration, in two steps (E1, N5).
-/// First each voter writes a proposal down, and announces it from then on. The proposal is made of the incarnations
-/// and the settings that all voters sent, or taken over from a voter that announces one.
-/// Then the voter forms, once every voter has announced the very proposal that it holds itself.
-/// A proposal is only ever replaced by one with a smaller cluster id. Standbys propose nothing; they take the
-/// configuration from a member that formed.
-/// Decides only: the host writes <see cref="Wanted"/> down and says so by <see cref="Hold"/>. Not thread-safe.
+/// Lets the voters of a new cluster agree on one initial configuration, even if a data directory is emptied meanwhile
+/// (rules E1 and N5).
 /// </summary>
 /// <remarks>
-/// Why not in one step: "I have heard it unformed" may be long past. Take a voter that heard b before b formed. It
-/// would count b again beside an emptied a, and serve an empty store with a.
-/// <para>
-/// Why two clusters of one list cannot both serve, however old the hellos are. Let X and Y differ. Let the majority Q
-/// acknowledge a write in X; every member of Q had formed X before.
-/// A directory that has formed never changes its cluster, so no directory serves in both. A majority that serves Y must
-/// share a name with Q. So a directory of Q was emptied since, and Y pins the new one. Then Y is younger than that
-/// acknowledgement.
+/// <para>The agreement has two steps:</para>
+/// <list type="bullet">
+/// <item>Each voter writes a proposal to disk, and announces it from then on. It builds the proposal from the
+/// incarnations and settings that all voters have sent, or adopts it from a voter that announces one. A proposal is
+/// only ever replaced by one with a smaller cluster id.</item>
+/// <item>A voter forms once every voter has announced the same proposal that it holds itself.</item>
+/// </list>
+/// <para>Standbys propose nothing, and take the configuration from a member that has formed. The class does no I/O: the
+/// host writes <see cref="Wanted"/> to disk, and then calls <see cref="Hold"/>. It is not thread-safe.</para>
+/// <para>One step would not be safe, because the news that a voter has not formed may be long out of date. Suppose that
+/// c hears b, then a and b form a cluster, and then a is emptied. Voter c would still count b as unformed, form again
+/// with the emptied a, and serve an empty store.</para>
+/// <para>With two steps, two clusters from one list cannot both serve, however old the hellos are. Let X and Y be
+/// different clusters, and let a majority Q acknowledge a write in X, so all of Q had formed X before. A directory that
+/// has formed never changes its cluster, so no directory serves in both. A majority that serves Y must share a name
+/// with Q. So a directory of Q has since been emptied, Y pins the new one, and Y is younger than that acknowledgement.
 /// Now take a directory of Q that Y still pins. It had formed X before Y existed, so it never announces Y. Then Y is
-/// not unanimous, and no voter forms it. The only case that remains is that all of Q was emptied.
-/// </para>
-/// <para>
-/// With one emptied directory, old m1 and new m2 of member m, X and Y are not even both formed. Every other voter would
-/// have held both, the larger id first. The first of them to hold the smaller one heard it from m itself. But that
-/// voter held the larger one, which pins the other incarnation of m, so it refuses m.
-/// </para>
+/// not unanimous, and no voter forms it. The only remaining case is that all of Q was emptied.</para>
+/// <para>If only one member m is emptied, X and Y cannot even both form. Every other voter would have had to hold both
+/// proposals, the one with the larger id first. The first voter to hold the smaller one must have heard it from m
+/// itself. But that voter held the larger one, which pins the other incarnation of m, so it refuses m.</para>
 /// </remarks>
 internal sealed class InitialAgreement
 {
@@ -40,14 +40,16 @@ internal sealed class InitialAgreement
     private readonly bool votes;
     private readonly SortedDictionary<MemberId, Said> heard = [];
 
-    // Standbys that must be heard without data before this member proposes (N6).
+    // The standbys that must still be heard without data before this member may propose (rule N6).
     private readonly SortedSet<MemberId> awaited;
     private bool isAllowed;
 
-    /// <param name="identity">Who decides.</param>
-    /// <param name="list">The members as listed; pins no incarnation.</param>
+    /// <summary>Starts the agreement, or resumes it with the proposal that is on disk.</summary>
+    /// <param name="identity">This member's identity.</param>
+    /// <param name="list">The listed members, without incarnations.</param>
     /// <param name="held">The proposal on disk, or null.</param>
-    /// <param name="awaitsStandbys">It proposes only when each listed standby was heard without data.</param>
+    /// <param name="awaitsStandbys">True if this member proposes only after each listed standby was heard without
+    /// data.</param>
     public InitialAgreement(MemberIdentity identity, Configuration list, Configuration? held, bool awaitsStandbys)
     {
         this.identity = identity;
@@ -63,28 +65,34 @@ internal sealed class InitialAgreement
         HeldId = held is null ? 0 : IdOf(held);
     }
 
-    /// <summary>What this member offers for the settings, if it makes a proposal.</summary>
+    /// <summary>The cluster-wide settings that this member offers for the proposal.</summary>
     public FirstSettings Settings { get; init; } = FirstSettings.None;
 
-    /// <summary>The proposal that is on disk here: what this member announces, and what it holds others to.</summary>
+    /// <summary>
+    /// The proposal that is on this member's disk, or null. This member announces it, and checks other members against
+    /// it.
+    /// </summary>
     public Configuration? Held { get; private set; }
 
-    /// <summary>Cluster id of <see cref="Held"/>; 0 without one.</summary>
+    /// <summary>The cluster id of <see cref="Held"/>, or 0 if no proposal is held.</summary>
     public ulong HeldId { get; private set; }
 
-    /// <summary>What should be held instead: to be written down and flushed, then <see cref="Hold"/>.</summary>
+    /// <summary>
+    /// The proposal that should replace <see cref="Held"/>, or null. The host must write and flush it, and then call
+    /// <see cref="Hold"/>.
+    /// </summary>
     public Configuration? Wanted { get; private set; }
 
-    /// <summary>The initial configuration; final.</summary>
+    /// <summary>The agreed initial configuration, or null until there is one. Once set, it never changes.</summary>
     public Configuration? Decided { get; private set; }
 
-    /// <summary>This member votes, and all that it waits for were heard without data.</summary>
+    /// <summary>True if this member is a voter, and all members that it waits for were heard without data.</summary>
     public bool AreAllEmpty =>
         votes
         && awaited.Count == 0
         && others.All(id => heard.TryGetValue(id, out Said? said) && said.Hello is { ClusterId: 0, Seeking: false });
 
-    /// <summary>What formation waits for, in words.</summary>
+    /// <summary>A text for the operator that says what the formation is waiting for.</summary>
     public string Waiting
     {
         get
@@ -110,8 +118,8 @@ internal sealed class InitialAgreement
     }
 
     /// <summary>
-    /// Whether this member may propose and form; at first it may not (N6). The configuration of a formed member that pins
-    /// this directory is taken either way: that cluster exists already.
+    /// Sets whether this member may propose and form. At first it may not (rule N6). In either case it adopts the
+    /// configuration of a formed member that pins this directory, because that cluster already exists.
     /// </summary>
     public void Allow(bool mayForm)
     {
@@ -122,7 +130,7 @@ internal sealed class InitialAgreement
         }
     }
 
-    /// <summary>A hello that was not refused.</summary>
+    /// <summary>Takes a hello that was not refused, and advances the agreement.</summary>
     public void Hear(PeerHello hello)
     {
         if (Decided is not null)
@@ -145,12 +153,13 @@ internal sealed class InitialAgreement
         Decide();
     }
 
-    /// <summary><paramref name="proposal"/> is on disk.</summary>
+    /// <summary>Records that <paramref name="proposal"/> is on disk, and advances the agreement.</summary>
     public void Hold(Configuration proposal)
     {
         Held = proposal;
         HeldId = IdOf(proposal);
-        // What another directory of a voter said while this was being written is what would be refused from now on.
+        // While the proposal was being written, another directory of a voter may have sent a hello. It would be refused
+        // from now on, so drop it.
         foreach (MemberId other in others)
         {
             if (heard.TryGetValue(other, out Said? said) && Contradicts(other, said.Hello.Incarnation))
@@ -177,8 +186,8 @@ internal sealed class InitialAgreement
         Configuration? best = Held;
         foreach (Said said in heard.Values)
         {
-            // Monotone: proposals that met would otherwise be exchanged for ever, and a member could announce one a
-            // second time that others have left.
+            // Only move to a smaller id. Otherwise two voters could swap their proposals forever, and a member could
+            // announce again a proposal that others have abandoned.
             if (said.Proposal is { } proposal && (best is null || IdOf(proposal) < IdOf(best)))
             {
                 best = proposal;
@@ -199,14 +208,15 @@ internal sealed class InitialAgreement
     }
 
     /// <summary>
-    /// Takes the configuration over from a peer that has formed with us in it, whatever is proposed here.
+    /// Adopts the initial configuration of a peer whose cluster has formed with this member in it, whatever is proposed
+    /// here. Returns false if that configuration cannot be used.
     /// </summary>
     private bool Adopt(PeerHello formed)
     {
         Configuration theirs = InitialOf(formed);
         Member? self = theirs.Find(identity.Id);
-        // Only the configuration that its cluster id is the hash of, and only if it knows this very directory (or, of a
-        // standby, no other).
+        // Adopt it only if it pins this very directory, or lists this member as a standby without a pin. It must also
+        // be the configuration of which the peer's cluster id is the hash.
         if (
             self is null
             || (self.Incarnation != identity.Incarnation && (self.Incarnation != 0 || self.Role == MemberRole.Voter))
@@ -225,8 +235,8 @@ internal sealed class InitialAgreement
     }
 
     /// <summary>
-    /// The proposal in a hello, if it is one of this list that pins both its sender and this directory; whatever else a
-    /// peer sends is no proposal.
+    /// Returns the proposal in a hello if it is made from this member's list, and pins both its sender and this
+    /// directory. For anything else that a peer sends, it returns null.
     /// </summary>
     private Configuration? Announced(PeerHello hello)
     {
@@ -264,7 +274,10 @@ internal sealed class InitialAgreement
 
     private ulong IncarnationOf(MemberId id) => id == identity.Id ? identity.Incarnation : heard[id].Hello.Incarnation;
 
-    /// <summary>Heard, neither formed nor with a proposal, nor with what is left of a formed one.</summary>
+    /// <summary>
+    /// Returns whether a voter was heard with a fresh directory: it has not formed, holds no proposal, and is not what
+    /// remains of a formed member.
+    /// </summary>
     private bool IsFresh(MemberId other) =>
         heard.TryGetValue(other, out Said? said) && said.Hello is { ClusterId: 0, Proposal: 0, Seeking: false };
 

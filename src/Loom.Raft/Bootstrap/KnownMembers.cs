@@ -4,12 +4,13 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Bootstrap;
 
-/// <summary>
-/// Whom a formed member lets in: the members of the newest configuration that it knows to be committed and of those
-/// behind it in its log, and guests: who belongs to a later configuration than it knows (it may have missed the change
-/// of its own leader), and newcomers under a member's name (E1). One guest per name, so that there are few.
-/// Not thread-safe.
-/// </summary>
+/// <summary>Tracks the peers that a formed member admits and dials. It is not thread-safe.</summary>
+/// <remarks>
+/// These are the members of the newest committed configuration and of all later ones in the log, and the <i>guests</i>.
+/// A guest may belong to a later configuration than this member knows, because this member may have missed the change
+/// that added its own leader. Or it is a <i>newcomer</i>: a new directory that waits to replace the member of its name
+/// (rule E1). There is at most one guest for each name, which keeps their number small.
+/// </remarks>
 /// <param name="base">The configuration at the base of the log.</param>
 internal sealed class KnownMembers(Configuration @base)
 {
@@ -22,22 +23,23 @@ internal sealed class KnownMembers(Configuration @base)
     /// <summary>The newest configuration that is known to be committed.</summary>
     public Configuration Committed => committed.Configuration;
 
-    /// <summary>The configuration in force here.</summary>
+    /// <summary>The newest configuration in the log, which is in force whether or not it is committed.</summary>
     public Configuration Current => configurations[^1].Configuration;
 
     /// <summary>
-    /// Index of the newest configuration that is known to be committed: which of two members knows more of the members.
+    /// The index of <see cref="Committed"/>. Two members compare it to see which of them knows the newer membership.
     /// </summary>
     public long CommittedIndex => committed.Index;
 
-    /// <summary>Grows whenever <see cref="Targets"/> changes.</summary>
+    /// <summary>A counter that grows whenever the result of <see cref="Targets"/> changes.</summary>
     public long Version { get; private set; } = 1;
 
-    /// <summary>Heard under the name of a member that they are not.</summary>
+    /// <summary>The guests that have a member's name but another id, and wait to replace that member.</summary>
     public IEnumerable<PeerHello> Newcomers => guests.Values.Where(g => g.ConfigurationIndex < 0);
 
     /// <summary>
-    /// What a hello claims: the index of the newest committed configuration if it holds the member, else -1.
+    /// Returns the configuration index that this member states in its hello: <see cref="CommittedIndex"/> if that
+    /// configuration has this member, and otherwise -1.
     /// </summary>
     public long ClaimOf(MemberId self) =>
         committed.Configuration.Find(self) is null && !committed.Configuration.OutgoingVoters.Contains(self)
@@ -57,18 +59,22 @@ internal sealed class KnownMembers(Configuration @base)
     }
 
     /// <summary>
-    /// A voter that leaves with a joint configuration. Its voice is needed until that is left, also where the log begins
-    /// with the joint configuration, and no earlier one says where the voter is (E4).
+    /// Returns whether the member is an old voter of a joint configuration. Its vote is needed until that configuration
+    /// is left, even if the log starts with the joint configuration, and no earlier one has the voter's address (rule
+    /// E4).
     /// </summary>
     public bool IsLeaving(MemberId id) => configurations.Any(at => at.Configuration.OutgoingVoters.Contains(id));
 
-    /// <summary>Who has this name now; of two the one that a newcomer would replace, which is no learner.</summary>
+    /// <summary>
+    /// Returns the member that has this name now, or null. If two have it, this is the one that is not a learner, which
+    /// a newcomer would replace.
+    /// </summary>
     public Member? Named(string name) =>
         Current.Members.Where(m => m.Name == name).MinBy(m => m.Role == MemberRole.Learner);
 
     /// <summary>
-    /// Where the members of a name are, in every configuration that counts here; no guest, who says himself where he
-    /// is.
+    /// Returns the peer URLs of the members with this name, from all configurations that count here. Guests are left
+    /// out, because their addresses are only their own claim.
     /// </summary>
     public IReadOnlyList<string> UrlsOf(string name) =>
         [
@@ -79,7 +85,9 @@ internal sealed class KnownMembers(Configuration @base)
                 .Distinct(),
         ];
 
-    /// <summary>All who are or wait under a name: members of the configuration in force, and a guest.</summary>
+    /// <summary>
+    /// Returns the members with this name in the current configuration, and the guest with this name if there is one.
+    /// </summary>
     public IEnumerable<Member> Under(string name)
     {
         IEnumerable<Member> members = Current.Members.Where(m => m.Name == name);
@@ -88,7 +96,7 @@ internal sealed class KnownMembers(Configuration @base)
 
     public bool IsGuest(MemberId id) => guests.Values.Any(g => g.From == id);
 
-    /// <summary>A guest as the learner that it would be.</summary>
+    /// <summary>Returns the learner that a guest would become if it were added.</summary>
     public static Member MemberOf(PeerHello guest) =>
         new(
             guest.From,
@@ -101,19 +109,21 @@ internal sealed class KnownMembers(Configuration @base)
         );
 
     /// <summary>
-    /// It is not settled yet which directory has this id (E1): none is pinned, or the entry that pins one may still be
-    /// lost. Unless the member itself knows a later configuration: it got that by a channel, so it was pinned before.
+    /// Returns whether it is still unsettled which directory owns this id, because none is pinned, or the entry that
+    /// pins one may still be lost (rule E1). A member that knows a later configuration is settled: it received that
+    /// over a channel, so it was pinned before.
     /// </summary>
-    /// <param name="id">A member.</param>
-    /// <param name="claim">What its greeting claims (<see cref="ClaimOf"/>).</param>
+    /// <param name="id">The member's id.</param>
+    /// <param name="claim">The configuration index that its hello states (see <see cref="ClaimOf"/>).</param>
     public bool AwaitsPin(MemberId id, long claim)
     {
         return claim <= CommittedIndex && configurations.Any(at => at.Configuration.Find(id) is { Incarnation: 0 });
     }
 
     /// <summary>
-    /// The log's configurations, ascending, and how far it is committed. All but the last are committed, whatever this
-    /// member has heard of it: a leader appends none before (E4).
+    /// Takes over the log's configurations, in ascending order, and its commit index. All but the last are committed
+    /// even if this member has not heard so, because a leader appends a configuration only after the previous one is
+    /// committed (rule E4).
     /// </summary>
     public void Adopt(IReadOnlyList<ConfigurationAt> history, long commit)
     {
@@ -126,8 +136,8 @@ internal sealed class KnownMembers(Configuration @base)
             }
         }
         committed = history[newest];
-        // Who leaves is none of its members, and votes and counts until it is left (E4): the one before it says where
-        // they are.
+        // A leaving voter is not among the members of a joint configuration, but it votes and counts until that is left
+        // (rule E4). So keep the configuration before it, which has the voter's address.
         configurations = [.. history.Skip(committed.Configuration.IsJoint && newest > 0 ? newest - 1 : newest)];
         foreach (string name in guests.Keys.ToArray())
         {
@@ -144,7 +154,9 @@ internal sealed class KnownMembers(Configuration @base)
         Version++;
     }
 
-    /// <summary>False: too many already.</summary>
+    /// <summary>
+    /// Adds a guest, or replaces the guest of the same name. Returns false if there are too many guests already.
+    /// </summary>
     public bool Welcome(PeerHello guest)
     {
         bool known = guests.TryGetValue(guest.Name, out PeerHello? before);
@@ -160,7 +172,7 @@ internal sealed class KnownMembers(Configuration @base)
         return true;
     }
 
-    /// <summary>Who should be connected to: not this member, nor who had its name and address before.</summary>
+    /// <summary>Returns the peers to dial. They exclude this member, and any earlier member with its name.</summary>
     public IReadOnlyList<PeerTarget> Targets(MemberIdentity self, MemberAddresses addresses)
     {
         SortedDictionary<MemberId, PeerTarget> targets = new();
@@ -175,7 +187,7 @@ internal sealed class KnownMembers(Configuration @base)
                 targets[member.Id] = addresses.TargetOf(member);
             }
         }
-        // In a place that was made without a name, this member has none in its log yet.
+        // If this member's place was added without a name, its log has no name for it yet. So remove it by its id too.
         _ = targets.Remove(self.Id);
         return [.. targets.Values.Where(target => target.Name != self.Name)];
     }

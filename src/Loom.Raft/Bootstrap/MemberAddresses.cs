@@ -6,15 +6,21 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// Where the members of a formed cluster are reached. The log says it, and a member that comes back under another
-/// address says so in its greeting (N5). It was let in under its id, so it is believed, and dialled there from then on.
-/// The leader writes the new address into the log once it has reached the member there: an address that is written
-/// wrongly, or that another machine responds at, never gets that far.
-/// An address that an operator gives has no such proof. So the one at which the member was last reached holds, too,
-/// until the member responds at the new one.
-/// When many members move at once, none reaches another by the log. Then this member's own list helps to find them. A
-/// list decides nothing: who responds must still prove its id. Not thread-safe.
+/// Decides at which addresses the members of a formed cluster are dialled, so that they find each other again after one
+/// of them has moved (rule N5). It is not thread-safe.
 /// </summary>
+/// <remarks>
+/// <para>Normally the log has the address. There are three exceptions:</para>
+/// <list type="bullet">
+/// <item>A member that comes back at another address says so in its hello. It was admitted under its id, so it is
+/// believed, and is dialled there from then on. The leader writes the new address to the log only after it has reached
+/// the member there. So a mistyped address, or one at which another machine responds, never gets into the log.</item>
+/// <item>An address that an operator sets has no such proof. So the address at which the member was last reached is
+/// dialled too, until the member responds at the new one.</item>
+/// <item>When many members move at once, none can reach another by the log. Then the list in this member's options
+/// helps to find them. That list decides nothing, because each peer that responds must still prove its id.</item>
+/// </list>
+/// </remarks>
 internal sealed class MemberAddresses
 {
     private readonly MemberIdentity identity;
@@ -25,19 +31,22 @@ internal sealed class MemberAddresses
     private readonly SortedDictionary<MemberId, IReadOnlyList<string>> reached = [];
     private readonly IReadOnlyList<string>? started;
 
-    // Up to this configuration the log is older than the start of this member: it was in the log then, or others knew it.
+    // Configurations up to this index are older than the start of this member: its log had them then, or other members
+    // knew them.
     private long startedAt;
 
-    // The same for entries that others held then without knowing them to be committed. They may never come.
+    // The same bound for entries that other members held then without knowing them to be committed. Those may never
+    // arrive here.
     private long heldByOthers;
     private long adopted;
     private bool hasCaughtUp;
 
-    /// <param name="identity">This member.</param>
+    /// <summary>Starts with the addresses from the options and from the log.</summary>
+    /// <param name="identity">This member's identity.</param>
     /// <param name="listed">The members as the options list them.</param>
-    /// <param name="logged">The configuration that the log ended with when this member was started.</param>
-    /// <param name="loggedIndex">Its index.</param>
-    /// <param name="log">Where an address that is refused is told.</param>
+    /// <param name="logged">The last configuration in the log when this member started.</param>
+    /// <param name="loggedIndex">The index of that configuration.</param>
+    /// <param name="log">The logger for addresses that are refused.</param>
     public MemberAddresses(
         MemberIdentity identity,
         IReadOnlyList<InitialMember> listed,
@@ -66,17 +75,18 @@ internal sealed class MemberAddresses
         }
     }
 
-    /// <summary>Grows when a member says another address, or was reached at it.</summary>
+    /// <summary>A counter that grows when a member announces another address, or is reached at one.</summary>
     public long Version { get; private set; }
 
-    /// <summary>Where this member says that it is reached; null: where the log says.</summary>
+    /// <summary>The peer URLs that this member announces for itself, or null if those in the log apply.</summary>
     public IReadOnlyList<string>? OfSelf => moves.GetValueOrDefault(identity.Id)?.Urls;
 
     /// <summary>
-    /// A member was let in. It has moved if it names another address than its own log. A greeting that was sent before
-    /// an operator changed the address does not: then both agreed.
+    /// Notes the address in the hello of an admitted member. The member has moved if that address differs from the one
+    /// in its own log. So a hello that was sent before an operator changed the address is not a move, because both
+    /// still agreed then.
     /// </summary>
-    /// <param name="theirs">What it said.</param>
+    /// <param name="theirs">The member's hello.</param>
     /// <param name="committed">The newest configuration that is known to be committed.</param>
     public void Hear(PeerHello theirs, Configuration committed)
     {
@@ -87,7 +97,7 @@ internal sealed class MemberAddresses
             heldByOthers = Math.Max(heldByOthers, theirs.LastIndex);
         }
         Member? here = committed.Find(theirs.From);
-        // The log of a new member does not hold it yet: then its word stands against what was said when it was added.
+        // A new member is not in its own log yet. Then its hello is compared with the address under which it was added.
         bool moved =
             theirs.PeerUrls.Count > 0
             && (theirs.Current?.Find(theirs.From) ?? here) is { } logged
@@ -106,9 +116,10 @@ internal sealed class MemberAddresses
         }
     }
 
-    /// <summary>A member has responded, and was believed.</summary>
-    /// <param name="peer">Who.</param>
-    /// <param name="urls">Where it was dialled; empty: by a channel that goes where the control channel went.</param>
+    /// <summary>Records that a member has responded to a dial, and was accepted.</summary>
+    /// <param name="peer">The member's id.</param>
+    /// <param name="urls">The URLs at which it was dialled. The list is empty for a channel that reuses the address of
+    /// the control channel.</param>
     public void Reached(MemberId peer, IReadOnlyList<string> urls)
     {
         if (urls.Count > 0)
@@ -125,8 +136,9 @@ internal sealed class MemberAddresses
     }
 
     /// <summary>
-    /// What is committed is said: from then on the log counts, so that an operator can change it while the member runs.
-    /// But an entry from before this member was started is older than its options, also where it arrives later.
+    /// Drops the announced addresses that are now committed. From then on the log counts, so that an operator can
+    /// change an address while the member runs. But an entry from before this member's start is older than its options
+    /// and does not override them, even if it arrives later.
     /// </summary>
     public void Adopt(Configuration committed, long index, Configuration newest)
     {
@@ -141,7 +153,8 @@ internal sealed class MemberAddresses
         }
         foreach (MemberId id in said.Keys.ToArray())
         {
-            // What the log has learned since is newer, unless the other member knew that already.
+            // An address that the log has gained since the hello is newer, unless the other member already knew that
+            // entry.
             if (said[id].Index <= index && committed.Find(id)?.PeerUrls.SequenceEqual(said[id].Logged) != true)
             {
                 _ = said.Remove(id);
@@ -149,7 +162,8 @@ internal sealed class MemberAddresses
         }
         foreach (Member member in committed.Members)
         {
-            // An entry that is not committed yet may have an older address of this member once more.
+            // An uncommitted entry may bring back an older address of this member, so keep announcing the new one in
+            // that case.
             if (
                 moves.GetValueOrDefault(member.Id)?.Urls is { } urls
                 && urls.SequenceEqual(member.PeerUrls)
@@ -162,21 +176,26 @@ internal sealed class MemberAddresses
     }
 
     /// <summary>
-    /// This member follows a leader, or leads. Once it has what the others knew at its start, a later entry is an
-    /// operator's word, also where a connection was down when it was written.
+    /// Notes that this member follows a leader, or leads. Once it has caught up with what the others knew at its start,
+    /// any later address in the log counts as an operator's decision, even if a connection was down when it was
+    /// written.
     /// </summary>
     public void Follow() => hasCaughtUp |= adopted >= startedAt;
 
     /// <summary>
-    /// As a leader, this member wrote its new address into the log, and the entry is lost. Its greetings named an address
-    /// that its own log had, so the others do not know that it has moved.
+    /// Returns whether this member, as a leader, wrote its new address to the log, and that entry has now been lost.
+    /// Its hellos named an address that its own log had, so the others do not know that it has moved, and need a new
+    /// hello.
     /// </summary>
     public bool IsForgotten(Member? before, Configuration now) =>
         OfSelf is { } own
         && before?.PeerUrls.SequenceEqual(own) == true
         && now.Find(identity.Id)?.PeerUrls.SequenceEqual(own) == false;
 
-    /// <summary>Where to dial a member: at the address that it said, or that the log has, and else at an older one.</summary>
+    /// <summary>
+    /// Returns where to dial a member: at the address that it has announced, or else at the one in the log. The target
+    /// may also have a second address to try.
+    /// </summary>
     public PeerTarget TargetOf(Member member)
     {
         PeerTarget logged = PeerTarget.Of(member);
@@ -192,8 +211,8 @@ internal sealed class MemberAddresses
         {
             return logged with { Elsewhere = last };
         }
-        // This member's log may have been behind when it was started. So an address that it learns of later may be older
-        // than the list, too.
+        // This member's log may have been behind when it started. So even an address that it learns later may be older
+        // than the list.
         return
             hints.TryGetValue(member.Name, out IReadOnlyList<string>? listed) && !listed.SequenceEqual(member.PeerUrls)
             ? logged with
@@ -203,7 +222,10 @@ internal sealed class MemberAddresses
             : logged;
     }
 
-    /// <summary>The members with the addresses at which they were reached. Two never have the same.</summary>
+    /// <summary>
+    /// Returns the members with the new addresses at which they were reached. A move is left out if two members would
+    /// then share an address.
+    /// </summary>
     public IReadOnlyList<Member> Improve(IReadOnlyList<Member> members)
     {
         Member[] improved = [.. members];
@@ -217,7 +239,8 @@ internal sealed class MemberAddresses
                 improved[i] = improved[i] with { PeerUrls = [.. move.Urls] };
             }
         }
-        // A member that goes back to its logged address may meet one there that has moved, and that goes back then.
+        // Repeat, because a member that falls back to its logged address may clash with one that has moved there, which
+        // must then fall back too.
         while (Clash(members, improved) is (int at, string url, Member other))
         {
             Refuse(improved[at], url, other);
@@ -230,7 +253,8 @@ internal sealed class MemberAddresses
     {
         for (int i = 0; i < improved.Length; i++)
         {
-            // Two entries of one name: a lost directory, and the new one that takes its place (E1).
+            // Two members of the same name may share an address: a lost directory, and the new one that replaces it
+            // (rule E1).
             Member[] others = [.. improved.Where(m => m.Name != logged[i].Name)];
             foreach (string url in improved[i].PeerUrls.Except(logged[i].PeerUrls))
             {
@@ -262,8 +286,9 @@ internal sealed class MemberAddresses
     }
 
     /// <summary>
-    /// Its own log may have the address already, and this member's not: one of the two is behind, or the entry is not
-    /// committed. It is dialled there, too, or it would never get a response. Nothing is written down for that.
+    /// Remembers the address in a member's hello, even if it is not a move. That member's log may already have the
+    /// address while this member's does not, because one of them is behind or the entry is not committed. The member
+    /// must be dialled there too, or it would never get a response. Nothing is written to the log for this.
     /// </summary>
     private void Learn(PeerHello theirs, Configuration committed)
     {
@@ -275,13 +300,13 @@ internal sealed class MemberAddresses
         }
     }
 
-    /// <summary>Where a member was at its last greeting.</summary>
-    /// <param name="Urls">What it said.</param>
-    /// <param name="Logged">What this member's log had then.</param>
-    /// <param name="Index">The newest committed configuration that the other member knew.</param>
+    /// <summary>The address that a member stated in its last hello.</summary>
+    /// <param name="Urls">The peer URLs in that hello.</param>
+    /// <param name="Logged">The peer URLs that this member's log had for it at that time.</param>
+    /// <param name="Index">The index of the newest committed configuration that the other member knew.</param>
     private readonly record struct Said(IReadOnlyList<string> Urls, IReadOnlyList<string> Logged, long Index);
 
-    /// <summary>An address that a member has said, and the log does not have yet.</summary>
+    /// <summary>A new address that a member has announced, and that the log does not have yet.</summary>
     private sealed class Move(IReadOnlyList<string> urls)
     {
         public IReadOnlyList<string> Urls { get; } = urls;

@@ -4,13 +4,16 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Bootstrap;
 
-/// <summary>How this member presents itself to its peers (E1, N5). Not thread-safe.</summary>
+/// <summary>
+/// Builds the hello, which is what this member says about itself in each handshake (rules E1 and N5). It is not
+/// thread-safe.
+/// </summary>
 /// <param name="cluster">What this member knows of its cluster.</param>
-/// <param name="agreement">Holds the proposal that this member announces, while the cluster forms.</param>
+/// <param name="agreement">Holds the proposal that this member announces while the cluster forms.</param>
 /// <param name="addresses">Knows whether this member has moved.</param>
 /// <param name="localState">What the directory held at the start.</param>
-/// <param name="process">Random number of this life of the process: tells a second process with a copy of the
-/// directory from this one.</param>
+/// <param name="process">The random number of this process. Peers use it to recognize a second process that runs on a
+/// copy of the directory.</param>
 internal sealed class OwnHello(
     ClusterView cluster,
     InitialAgreement agreement,
@@ -23,15 +26,15 @@ internal sealed class OwnHello(
     private long lastIndex = localState.LastIndex;
     private MemberId leader;
 
-    /// <summary>This member's cluster has a leader with a quorum, as far as this member knows.</summary>
+    /// <summary>True if this member's cluster has a leader with a quorum, as far as this member knows.</summary>
     public bool HasLeader => !leader.IsNone;
 
-    /// <summary>The clusters whose place this member's cluster has taken.</summary>
+    /// <summary>The earlier clusters that this member's cluster has replaced through a restore or a recovery.</summary>
     public IReadOnlyList<EarlierCluster> Replaced { get; set; } = [];
 
     /// <summary>
-    /// The response to a caller that is not of this cluster. It tells nothing, unless the caller shows the id and the token
-    /// of a cluster that this one has replaced.
+    /// Returns the hello for a caller that is not of this cluster. It reveals nothing, unless the caller shows the id
+    /// and the token of a cluster that this one has replaced.
     /// </summary>
     public PeerHello ToStranger(PeerHello theirs)
     {
@@ -47,10 +50,13 @@ internal sealed class OwnHello(
             : untold;
     }
 
-    /// <summary>The directory counts its starts from the moment when it has formed.</summary>
+    /// <summary>Sets the count of starts, which a directory keeps from the moment at which it has formed.</summary>
     public void Formed(StartCount startsSince) => starts = startsSince;
 
-    /// <summary>The leader that this member follows or is, with a quorum, and the end of its log.</summary>
+    /// <summary>
+    /// Sets what the next hellos report: the leader with a quorum that this member follows or is, and the last index of
+    /// its log.
+    /// </summary>
     public void Report(MemberId leading, long last) => (leader, lastIndex) = (leading, last);
 
     public PeerHello To(MemberId peer, ChannelKind channel)
@@ -69,7 +75,8 @@ internal sealed class OwnHello(
             Incarnation = identity.Incarnation,
             Process = process,
             Name = identity.Name,
-            // Who was added without one brings it, also after its own log has shown it the open place.
+            // A member that was added without a datacenter supplies its own, even after its log has shown it the place
+            // without one.
             Datacenter = self.Datacenter.Length > 0 ? self.Datacenter : localState.Self.Datacenter,
             Role = self.Role,
             PeerUrls = addresses.OfSelf ?? self.PeerUrls,

@@ -3,10 +3,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Bootstrap;
 
-/// <summary>Why a connection with a member is refused, on which side.</summary>
-/// <param name="Peer">Name of the other member.</param>
-/// <param name="IsTheirs">The other member refuses this one.</param>
-/// <param name="Reason">What to do about it is in there.</param>
+/// <summary>Why a connection with another member is refused, and by which side.</summary>
+/// <param name="Peer">The name of the other member.</param>
+/// <param name="IsTheirs">True if the other member refuses this one, and false if this member refuses the
+/// other.</param>
+/// <param name="Reason">The reason, which includes what to do about it.</param>
 internal readonly record struct PeerProblem(string Peer, bool IsTheirs, string Reason)
 {
     public override string ToString() =>
@@ -14,18 +15,21 @@ internal readonly record struct PeerProblem(string Peer, bool IsTheirs, string R
 }
 
 /// <summary>
-/// What is the matter between this member and others. All members of a cluster refuse a newcomer for one reason, so the
-/// log and the status have it once.
+/// Collects the current refusals between this member and its peers. All members of a cluster refuse a newcomer for the
+/// same reason, so equal reasons are logged and shown in the status only once.
 /// </summary>
 internal sealed class PeerProblems(ILogger log)
 {
     private readonly SortedDictionary<MemberId, PeerProblem> all = [];
 
-    /// <summary>All in one line; null: nothing is wrong.</summary>
+    /// <summary>All current refusals in one line, or null if there are none.</summary>
     public string? Text =>
         all.Count == 0 ? null : string.Join("; ", all.Values.GroupBy(t => (t.IsTheirs, t.Reason)).Select(Sentence));
 
-    /// <summary>True: this is news.</summary>
+    /// <summary>
+    /// Records the refusal for a peer, and logs it unless another peer has the same one. Returns true if it is new for
+    /// this peer.
+    /// </summary>
     public bool Note(MemberId peer, PeerProblem trouble)
     {
         if (all.TryGetValue(peer, out PeerProblem before) && before == trouble)

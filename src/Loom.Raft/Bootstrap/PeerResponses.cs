@@ -4,8 +4,9 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// What the peers that this member dials say: what they think of its directory, and what it thinks of them. A channel
-/// needs both. Not thread-safe.
+/// Handles the responses of the peers that this member dials. A channel opens only if the peer accepts this member, and
+/// this member accepts the peer. The class also notices when the cluster rejects this directory for good. It is not
+/// thread-safe.
 /// </summary>
 internal sealed class PeerResponses(
     ClusterView cluster,
@@ -19,21 +20,26 @@ internal sealed class PeerResponses(
     private readonly SortedSet<MemberId> responded = [];
 
     /// <summary>
-    /// A formed peer says that this directory has forgotten what it promised, or belongs to no member any more. Then
-    /// this directory must not take part (E1). Null: no peer says so. Any thread may read it.
+    /// The refusal of a formed peer which says that this directory has forgotten what it promised, or no longer belongs
+    /// to a member. The directory must then not take part (rule E1). It is null if no peer says so. Any thread may read
+    /// it.
     /// </summary>
     public string? Accusation { get; private set; }
 
-    /// <summary>The cluster has removed or replaced this member. Nothing is wrong with its disk.</summary>
+    /// <summary>
+    /// True if the cluster has removed or replaced this member. Nothing is wrong with its disk in that case.
+    /// </summary>
     public bool IsRemoved { get; private set; }
 
-    /// <summary>A peer has said that it follows a leader, or leads.</summary>
+    /// <summary>True once a peer has said that it follows a leader, or leads.</summary>
     public bool NamedALeader { get; private set; }
 
-    /// <summary>The peer has said what it thinks of this directory.</summary>
+    /// <summary>Returns whether the peer has responded to a handshake, with an acceptance or a refusal.</summary>
     public bool Has(MemberId peer) => responded.Contains(peer);
 
-    /// <summary>The verdict of both sides together.</summary>
+    /// <summary>
+    /// Combines the peer's verdict on this member with this member's verdict on the peer, and returns the result.
+    /// </summary>
     public HelloResponse Conclude(MemberId peer, HelloResponse response)
     {
         HelloResponse outcome =
@@ -50,8 +56,8 @@ internal sealed class PeerResponses(
     }
 
     /// <summary>
-    /// At the address of a member, another member responds under the same name, and it has formed. The old member's
-    /// directory was emptied, and the new member joins in its place (E1).
+    /// Returns whether a formed peer with the same name but another id has responded at a member's address. That
+    /// member's directory was emptied, and the new one is joining in its place (rule E1).
     /// </summary>
     private bool IsSucceeded(MemberId peer, PeerHello theirs) =>
         cluster.IsFormed
@@ -107,13 +113,17 @@ internal sealed class PeerResponses(
         return response with { Verdict = verdict, Reason = why, IsTold = true };
     }
 
-    /// <summary>Another member has the address by now. That is no trouble of the one that was looked for there.</summary>
+    /// <summary>
+    /// Returns whether the dialled address was only a guess, and another member has it by now. That is not a problem of
+    /// the member that was looked for.
+    /// </summary>
     private static bool IsWrongGuess(MemberId peer, HelloResponse response) =>
         response.IsGuess && response.Self.From != peer;
 
     /// <summary>
-    /// A formed member has named this voter (<see cref="VoterAddresses"/>), whose directory was replaced since. No flag is
-    /// wrong, and that text would hide the advice for a lost majority.
+    /// Returns whether this member has dialled a voter that a formed member had named (see
+    /// <see cref="VoterAddresses"/>), but whose directory has since been replaced. No option is wrong then, and
+    /// reporting the refusal would hide the advice for a lost majority.
     /// </summary>
     private bool IsFormerId(MemberId peer, HelloResponse response) =>
         !cluster.IsFormed
@@ -125,8 +135,8 @@ internal sealed class PeerResponses(
         cluster.Current.Find(peer)?.Label ?? response.Self.Name;
 
     /// <summary>
-    /// A member of this cluster responds with a directory that has not formed. What it says of this member follows from
-    /// that, and would send an operator the wrong way. Null: it is another matter.
+    /// Returns an explanation if a member of this cluster has responded with a directory that has not formed, and
+    /// otherwise null. That peer's own refusal is only a consequence, and would mislead an operator.
     /// </summary>
     private string? WhyUnformed(MemberId peer, HelloResponse response)
     {
@@ -144,12 +154,15 @@ internal sealed class PeerResponses(
             : null;
     }
 
-    /// <summary>The peer's cluster has formed without this directory, which will join it.</summary>
+    /// <summary>
+    /// Returns whether the peer's cluster has formed without this directory, which is going to join it.
+    /// </summary>
     private bool IsEmptiedHere(PeerHello theirs) => !cluster.IsFormed && match.IsOfFormed(theirs);
 
     /// <summary>
-    /// A member that is behind does not know yet that this one was added. Only the leader, or a member that knows a newer
-    /// configuration than one that has this member, can say that it was removed.
+    /// Returns whether the peer can be believed when it says that this member was removed. A peer that lags may simply
+    /// not know yet that this member was added. So only the leader is believed, or a peer that knows a newer
+    /// configuration than one that has this member.
     /// </summary>
     private bool KnowsBetter(PeerHello theirs) =>
         theirs.Leader == theirs.From
@@ -159,8 +172,8 @@ internal sealed class PeerResponses(
         );
 
     /// <summary>
-    /// Two directories came for one place, and the leader has pinned the other one. This one has never had a channel, so it
-    /// gives up nothing, and joins again under an id of its own.
+    /// Returns whether two directories came for one place, and the leader has pinned the other one. This directory has
+    /// never had a channel, so it loses nothing by joining again under an id of its own.
     /// </summary>
     private bool HasLostItsPlace(PeerHello theirs) =>
         theirs.Leader == theirs.From
@@ -193,7 +206,7 @@ internal sealed class PeerResponses(
         {
             problems.Forget(peer);
         }
-        // The response may come after the peer has gone.
+        // The response may arrive after the peer was removed.
         else if (cluster.IsDialled(peer) && problems.Note(peer, found))
         {
             changed.Set();

@@ -6,38 +6,49 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// An empty directory meets a cluster that has formed (E1), and joins it under its name. It keeps its listed id only if
-/// the cluster pins this very directory, or lists it as a non-voter without a pin. Otherwise it gets a new member id,
-/// under which no vote and no acknowledgement was ever given.
-/// It joins only once it has heard a quorum of voters and has heard of a leader among them. The member that had the
-/// name before does not count there. There are two reasons to wait. To join, it may have to give up what is left of an
-/// old directory. And a cluster that has lost its majority must stay for its operator to see, not be joined member by
-/// member.
-/// Decides only. Not thread-safe.
+/// Decides when and under which id an empty directory joins a cluster that has already formed (rule E1).
 /// </summary>
-/// <param name="identity">The directory's, not formed.</param>
-/// <param name="self">What its flags say of it.</param>
-/// <param name="seeking">It must not keep the id that it is listed with, whatever the cluster pins.</param>
+/// <remarks>
+/// <para>The directory joins under its name. It keeps its listed id only if the cluster pins this very directory, or
+/// lists the member as a non-voter without a pin. Otherwise it gets a new id, under which no vote and no
+/// acknowledgement was ever given.</para>
+/// <para>It joins only after it has heard a quorum of the voters, and has heard of a leader among them. The member that
+/// had its name before does not count for that. There are two reasons to wait. To join, it may have to give up what is
+/// left of an old directory. And a cluster that has lost its majority must stay as it is for its operator to see, and
+/// not be refilled with empty members one by one.</para>
+/// <para>The class only decides, and does no I/O. It is not thread-safe.</para>
+/// </remarks>
+/// <param name="identity">The identity of the directory, which has not formed.</param>
+/// <param name="self">This member as its options describe it.</param>
+/// <param name="seeking">True if the directory must not keep its listed id, whatever the cluster pins.</param>
 internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
 {
-    /// <summary>Two clusters with one token give a name the same id.</summary>
+    /// <summary>
+    /// The last hello of each formed member. The key includes the cluster, because two clusters with the same token
+    /// give a name the same id.
+    /// </summary>
     private readonly SortedDictionary<(ulong Cluster, MemberId Member), PeerHello> heard = [];
 
-    /// <summary>The incarnations of the members that were last heard with a directory that has not formed.</summary>
+    /// <summary>
+    /// The incarnations of the members that were last heard with a directory that has not formed, by name.
+    /// </summary>
     private readonly SortedDictionary<string, ulong> unformed = new(StringComparer.Ordinal);
     private readonly SortedSet<MemberId> seesItRunning = [];
 
-    /// <summary>Who has formed and said what it holds.</summary>
+    /// <summary>Records the hello of a member that has formed.</summary>
     public void Hear(PeerHello formed)
     {
         heard[(formed.ClusterId, formed.From)] = formed;
         _ = unformed.Remove(formed.Name);
     }
 
-    /// <summary>A member of the list has not formed.</summary>
+    /// <summary>Records the hello of a listed member that has not formed.</summary>
     public void HearUnformed(PeerHello theirs) => unformed[theirs.Name] = theirs.Incarnation;
 
-    /// <summary>A member hears another directory under this name, or does not hear it any more.</summary>
+    /// <summary>
+    /// Records whether the member <paramref name="seenBy"/> is connected to another directory under this member's name.
+    /// While any member is, this directory does not join.
+    /// </summary>
     public void IsRunning(MemberId seenBy, bool running)
     {
         if (running)
@@ -50,11 +61,11 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
         }
     }
 
-    /// <summary>How to join this cluster; null: not yet.</summary>
+    /// <summary>Returns how to join this cluster, or null if the directory must still wait.</summary>
     public JoinDecision? DecisionFor(ulong cluster) =>
         Newest(cluster) is { } newest && Missing(newest) is null ? Decide(newest) : null;
 
-    /// <summary>What is missing to join this cluster, in words.</summary>
+    /// <summary>Returns a text for the operator that says what is still missing to join this cluster.</summary>
     public string WaitingFor(ulong cluster)
     {
         PeerHello? newest = Newest(cluster);
@@ -67,8 +78,8 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     }
 
     /// <summary>
-    /// What to do when so many voters were heard without their data that the others are no quorum; null: they may be one.
-    /// A voter that is only silent may be working.
+    /// Returns the advice for the operator if so many voters were heard without their data that the rest cannot be a
+    /// quorum, and otherwise null. A voter that is merely silent does not count as lost, because it may be working.
     /// </summary>
     private string? Lost(PeerHello newest)
     {
@@ -92,7 +103,10 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
                 + "To begin without any data, start all members with new, empty directories";
     }
 
-    /// <summary>Who knows most of the members of a cluster, and is one of them.</summary>
+    /// <summary>
+    /// Returns the hello of the member that knows the newest configuration of this cluster, and is in that
+    /// configuration.
+    /// </summary>
     private PeerHello? Newest(ulong cluster) =>
         heard
             .Values.Where(h => h.ClusterId == cluster && h is { ConfigurationIndex: >= 0, Current: not null })
@@ -127,8 +141,9 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     }
 
     /// <summary>
-    /// The place that was made for this directory at run time. A place of the first list is none: a directory that must
-    /// not keep its listed id would find that very id there.
+    /// Returns the place that was added for this directory while the cluster was running, or null. A place from the
+    /// initial list does not count, because a directory that must not keep its listed id would get that very id from
+    /// it.
     /// </summary>
     private Member? PlaceIn(Configuration configuration) =>
         UnclaimedMember.For(configuration, identity.Name, self.PeerUrls) is { } place && place.Id != identity.Id
@@ -161,14 +176,15 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     }
 
     /// <summary>
-    /// The configuration that the cluster was formed with, from a member that still has it: the log that this member is
-    /// sent begins there. Otherwise any committed configuration will do: a snapshot will bring its own.
+    /// Returns the configuration at which this member's new log starts. That is the one with which the cluster was
+    /// formed, if a member still has it, because the log that this member is sent starts there. Otherwise any committed
+    /// configuration will do, because a snapshot will bring its own.
     /// </summary>
     private Configuration BaseOf(PeerHello newest)
     {
         foreach (PeerHello hello in heard.Values.Where(h => h.ClusterId == newest.ClusterId))
         {
-            // The goal may have changed since (E13). The cluster id tells which one was the first.
+            // The goal may have changed since the formation (rule E13). The cluster id shows which goal was the first.
             foreach (PlacementGoal goal in (PlacementGoal[])[PlacementGoal.Majority, PlacementGoal.TwoDatacenters])
             {
                 Configuration first = FirstSettings.With(new(goal, hello.Initial, []), hello.Settings);

@@ -5,24 +5,32 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// How a member that joins without a token gets the one of its cluster (N6). etcd asks a new member for none, so
-/// <c>etcdctl member add</c> prints none.
-/// A member of the list calls the new one, and its hello has the hash of the token. The new member calls back with that
-/// hash, and is told the token. So only a process at the address that the operator gave learns it. Not thread-safe.
+/// Lets a member that joins without a token learn the token of its cluster (rule N6). This is needed because etcd asks
+/// a new member for no token, so <c>etcdctl member add</c> prints none.
 /// </summary>
+/// <remarks>
+/// A listed member calls the new one, and its hello has the hash of the token. The new member calls back with that
+/// hash, and is told the token. So only a process at the address that the operator gave can learn it. The class is not
+/// thread-safe.
+/// </remarks>
 /// <param name="cluster">What this member knows of its cluster.</param>
-/// <param name="seeking">This member joins a cluster that has formed, and takes no part in forming one.</param>
+/// <param name="seeking">True if this member only joins an existing cluster, and takes no part in forming one.</param>
 internal sealed class TokenExchange(ClusterView cluster, bool seeking)
 {
     private readonly SortedDictionary<MemberId, ulong> offered = [];
 
-    /// <summary>The token that a member of the list has told; null: none.</summary>
+    /// <summary>The token that a listed member has revealed, or null if none has.</summary>
     public string? Learned { get; private set; }
 
-    /// <summary>The hash of the token to say to a member of the list.</summary>
+    /// <summary>
+    /// Returns the token hash for a hello to this peer: the hash that the peer has offered, or else this member's own.
+    /// </summary>
     public ulong HashFor(MemberId peer) => offered.GetValueOrDefault(peer, cluster.TokenHash);
 
-    /// <summary>The response to a caller that offers a token or asks for one; null: it does neither.</summary>
+    /// <summary>
+    /// Returns the response to a caller that offers the hash of a token or asks for the token, or null if it does
+    /// neither.
+    /// </summary>
     public HelloResponse? Respond(PeerHello theirs)
     {
         if (cluster.IsFormed)
@@ -43,7 +51,9 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         );
     }
 
-    /// <summary>A member of the list has responded with a token.</summary>
+    /// <summary>
+    /// Takes the token with which a listed member has responded, if it matches the hash that this peer had offered.
+    /// </summary>
     public void Hear(MemberId peer, string token)
     {
         if (offered.TryGetValue(peer, out ulong hash) && hash == InitialConfiguration.TokenHash(token))
@@ -52,7 +62,10 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         }
     }
 
-    /// <summary>The id is made of the default token, and the hash is not.</summary>
+    /// <summary>
+    /// Returns whether the hello asks for the token. Such a hello has an id that is derived from the default token, but
+    /// the hash of this cluster's real token.
+    /// </summary>
     private bool IsRequest(PeerHello theirs) =>
         theirs is { ClusterId: 0, Seeking: true }
         && !cluster.HasDefaultToken
@@ -60,7 +73,10 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         && theirs.From == InitialConfiguration.IdOf(RaftOptionTable.ClusterToken.Default, theirs.Name)
         && ClusterMatch.HasPlace(cluster.Current, theirs.Name, theirs.PeerUrls);
 
-    /// <summary>A name is not enough: another cluster may have the same names, and still call this address.</summary>
+    /// <summary>
+    /// Returns the listed member whose hello offers this member the hash of a token, or null. Its address must match as
+    /// well as its name, because another cluster may have the same names and still call this address.
+    /// </summary>
     private Member? OfferedBy(PeerHello theirs) =>
         seeking
         && cluster.HasDefaultToken

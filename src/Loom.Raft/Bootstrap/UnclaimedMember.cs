@@ -1,13 +1,14 @@
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// A member that was added to a running cluster and has not come yet (E4). The first directory that comes for it takes
-/// its id, and is pinned.
+/// Finds a <i>place</i>: a member that was added to a running cluster, but for which no data directory has connected
+/// yet (rule E4). The first directory that comes for the place takes its id, and is pinned.
 /// </summary>
 internal static class UnclaimedMember
 {
     /// <summary>
-    /// The place that waits for a member: under its name, or without a name at one of its addresses. Null: none.
+    /// Returns the place that waits for a member of this name, or else a place without a name at one of these
+    /// addresses. Returns null if there is none.
     /// </summary>
     public static Member? For(Configuration configuration, string name, IReadOnlyList<string> peerUrls) =>
         configuration.Members.FirstOrDefault(m => IsOpen(m) && m.Name == name)

@@ -3,21 +3,30 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// Where a member that joins finds the voters: as the members that it has reached list them. It must hear a quorum, and
-/// the leader must hear it. Its own list and log may have neither, and they may dial it at a wrong address.
-/// This decides nothing: who responds is checked like any peer (E1). Not thread-safe.
+/// Tells a joining member where the voters are, from the configuration of a member that it has reached.
 /// </summary>
+/// <remarks>
+/// A joining member must hear a quorum, and the leader must hear it. But its own list and log may name neither, and the
+/// voters may dial it at a wrong address. These addresses decide nothing, because each peer that responds is checked
+/// like any other (rule E1). The class is not thread-safe.
+/// </remarks>
 /// <param name="cluster">What this member knows of its cluster.</param>
-/// <param name="guide">The <see cref="Guide"/> of this process before its directory had joined; null: none.</param>
+/// <param name="guide">The <see cref="Guide"/> that this process had before its directory joined, or null.</param>
 internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
 {
-    /// <summary>The response of the member that knows the newest configuration; null: none was needed.</summary>
+    /// <summary>
+    /// The hello of the responding member that knows the newest configuration, from which the addresses are taken. It
+    /// is null if none was needed.
+    /// </summary>
     public PeerHello? Guide { get; private set; } = guide;
 
-    /// <summary>Grows when <see cref="Guide"/> changes.</summary>
+    /// <summary>A counter that grows when <see cref="Guide"/> changes.</summary>
     public long Version { get; private set; }
 
-    /// <summary>A formed member of this cluster has responded.</summary>
+    /// <summary>
+    /// Takes the hello of a formed member of this cluster as the guide, if its configuration is the newest so far and
+    /// is still needed.
+    /// </summary>
     public void Hear(PeerHello theirs)
     {
         if (Helps(theirs) && theirs.ConfigurationIndex > (Guide?.ConfigurationIndex ?? -1))
@@ -27,7 +36,10 @@ internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
         }
     }
 
-    /// <summary>These targets, and the voters that they lack or have at another address.</summary>
+    /// <summary>
+    /// Returns these targets together with the guide's voters that they lack. A voter that the guide has at another
+    /// address gets that as its second address.
+    /// </summary>
     public IReadOnlyList<PeerTarget> Complete(IReadOnlyList<PeerTarget> known)
     {
         if (Guide is not { Current: { } told } || !Helps(Guide))
@@ -55,7 +67,10 @@ internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
         && member.Id != cluster.Self.Id
         && member.Name != cluster.Self.Name;
 
-    /// <summary>Until this member's own log says that it has joined, or knows as much as the other member.</summary>
+    /// <summary>
+    /// Returns whether this hello is still of use. It is not once this member's own log says that it has joined, or
+    /// knows as new a configuration as the hello.
+    /// </summary>
     private bool Helps(PeerHello theirs) =>
         !cluster.IsFormed
         || (

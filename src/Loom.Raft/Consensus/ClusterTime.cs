@@ -3,13 +3,17 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// T5: cluster time is the stamp of the last entry plus the time that this leader can prove to have led, and what has
-/// passed since the last proof, at most E. The clock may be fast by the margin, so 11 s of it count as 10 s.
-/// No wall clock is read. So a lease outlives its time to live, by that margin and by fail-overs, but never ends early.
-/// What has passed since the last proof counts, or an entry would be stamped with the time of the last round: a lease
-/// that it grants would be due that much too early.
-/// Such an entry proves by its own commit that its leader led until then.
+/// Computes the <i>cluster time</i> that the leader writes into each entry, and by which leases expire (rule T5).
 /// </summary>
+/// <remarks>
+/// <para>A lease must never end early, but a new leader's wall clock may be minutes ahead. So no wall clock is read. A
+/// leader starts from the time in its last entry, and adds the time for which it can prove that it has led, by rounds
+/// that a quorum has confirmed. Its clock may be 10 % fast, so 11 s of it count as 10 s. A lease therefore outlives its
+/// TTL by that margin, and by each failover.</para>
+/// <para>The time since the last confirmed round counts too, up to one election timeout. Otherwise an entry would get
+/// the time of that round, and a lease that it grants would expire that much too early. If such an entry commits, that
+/// proves that its leader still led.</para>
+/// </remarks>
 internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
 {
     private const int FastestPercent = 100 + ClockRate.MarginPercent;
@@ -18,18 +22,23 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
     private long elapsed;
     private long confirmedAt;
 
-    /// <summary>Stamp of the last entry in the log.</summary>
+    /// <summary>The cluster time in the last entry of the log, in ns.</summary>
     public long Last { get; private set; } = lastStamp;
 
-    /// <summary>This clock was measured to run so many times as fast as those of most members. At least 1.</summary>
+    /// <summary>
+    /// How many times as fast this member's clock was measured to run as those of most members. It is at least 1, and
+    /// elapsed time is divided by it.
+    /// </summary>
     public double Ratio { get; set; } = 1;
 
-    /// <summary>The time that has surely passed while a clock within the margin counted so much.</summary>
+    /// <summary>
+    /// Returns the real time that has surely passed while a clock within its rated error has counted this much.
+    /// </summary>
     public static long AtLeast(long counted) =>
         (counted / FastestPercent * 100) + (counted % FastestPercent * 100 / FastestPercent);
 
     /// <summary>
-    /// The last entry of the log is now one with this stamp (also after a cut: then the stamp may go back).
+    /// Notes the cluster time in the log's new last entry. It may be lower than before if the log was cut.
     /// </summary>
     public void Appended(long stamp) => Last = stamp;
 
@@ -41,8 +50,8 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
     }
 
     /// <summary>
-    /// A round was confirmed by a CommitQuorum: the time since the last one counts, at most E of it (a paused leader's
-    /// pause does not).
+    /// Adds the time since the last confirmed round, because a quorum has confirmed another one. At most one election
+    /// timeout counts, so a long pause of the leader does not.
     /// </summary>
     public void Confirmed(long now)
     {
@@ -51,7 +60,9 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
         confirmedAt = now;
     }
 
-    /// <summary>What an entry appended now is stamped with.</summary>
+    /// <summary>
+    /// Returns the cluster time for an entry that is appended now. It is never below that of the previous entry.
+    /// </summary>
     public long StampAt(long now)
     {
         return Math.Max(Last, baseStamp + elapsed + Counted(now - confirmedAt));

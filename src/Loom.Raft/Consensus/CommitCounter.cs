@@ -3,41 +3,58 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// E9 on a follower: counts the reports of voters by the leader's own rule, and so knows of a commit before the leader
-/// can tell it. If a report is lost, the leader's commit notice comes as always.
+/// Lets a follower that is far from the leader find out by itself that an entry is committed, which saves its writes a
+/// round trip (rule E9).
 /// </summary>
+/// <remarks>
+/// The leader names such a follower as a <i>counter</i> (<see cref="Counters"/>). The voters then report their flushes
+/// to it too, and it applies the leader's own rule to those reports. If a report is lost, the leader's commit notice
+/// still comes as usual.
+/// </remarks>
 internal sealed class CommitCounter(CoreState state)
 {
     /// <summary>The configuration to whose positions <see cref="matches"/> belongs.</summary>
     private CommitQuorum? quorum;
 
+    /// <summary>
+    /// For each member, the index up to which it has reported the log of this term's leader as flushed.
+    /// </summary>
     private long[] matches = [];
 
-    /// <summary>Up to here this log equals the leader's, and the leader's reads wait for it (R1).</summary>
+    /// <summary>
+    /// The highest index that this member may commit by its own count. Up to there its log equals the leader's, and the
+    /// leader makes linearizable reads wait (rule R1).
+    /// </summary>
     private long countable;
 
-    /// <summary>A new term: a match with the former leader says nothing about the new one's log.</summary>
+    /// <summary>
+    /// Drops all reports at a change of term, because a match with the former leader says nothing about the new
+    /// leader's log.
+    /// </summary>
     public void Forget()
     {
         countable = 0;
         Array.Clear(matches);
     }
 
-    /// <summary>An append that names counters was accepted. It ends at this index.</summary>
+    /// <summary>Allows counting up to the last index of an accepted append that names counters.</summary>
     public void Allow(long index)
     {
         countable = Math.Max(countable, index);
         Count();
     }
 
-    /// <summary>A report of this term. It may come before the entries that it speaks of.</summary>
+    /// <summary>Counts a voter's report of the current term. It may arrive before the entries that it covers.</summary>
     public void OnReport(MemberId from, long match)
     {
         Note(from, match);
         Count();
     }
 
-    /// <summary>Commits what a CommitQuorum holds flushed, if its entry is of this term (E5, figure 8).</summary>
+    /// <summary>
+    /// Commits the highest countable entry that a quorum has flushed, if that entry is of this term. An entry of an
+    /// earlier term could still be overwritten (rule E5, and figure 8 of the Raft paper).
+    /// </summary>
     public void Count()
     {
         long limit = Limit();
@@ -56,8 +73,8 @@ internal sealed class CommitCounter(CoreState state)
     }
 
     /// <summary>
-    /// Nothing is counted while this log holds a configuration that is not committed. So the newest configuration is
-    /// in force at each counted entry, and only a leader commits a configuration (E4).
+    /// Returns the highest index that may be counted now, or 0 while this log holds an uncommitted configuration. So
+    /// the newest configuration is in force at each counted entry, and only a leader commits a configuration (rule E4).
     /// </summary>
     private long Limit()
     {

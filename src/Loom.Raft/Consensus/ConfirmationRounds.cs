@@ -1,27 +1,34 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Rounds by which a leader proves that it still leads: each has a number and a time of sending; a round is confirmed
-/// once a CommitQuorum responded to it or to a later one.
-/// ReadIndex, check-quorum and cluster time stand on them. Numbers never start again in one process.
+/// Numbers the rounds of heartbeats by which a leader proves that it still leads, and remembers when each was sent.
 /// </summary>
+/// <remarks>
+/// A round is <i>confirmed</i> once a quorum has responded to it or to a later one. Read indexes, check-quorum and
+/// cluster time all rest on that. The numbers never start again within a process, not even in a new term.
+/// </remarks>
 internal sealed class ConfirmationRounds
 {
-    private const int Remembered = 256;
+    private const int MaxRemembered = 256;
 
-    private readonly long[] sentAt = new long[Remembered];
+    private readonly long[] sentAt = new long[MaxRemembered];
 
-    /// <summary>The newest round that was sent.</summary>
+    /// <summary>The number of the newest round that was sent.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>The newest round that is confirmed in this term.</summary>
+    /// <summary>
+    /// The number of the newest confirmed round. At the start of a term, it is the number before the term's first
+    /// round.
+    /// </summary>
     public long Confirmed { get; private set; }
 
-    public long LastSentAt => sentAt[Sent % Remembered];
+    public long LastSentAt => sentAt[Sent % MaxRemembered];
 
     public bool AllConfirmed => Confirmed >= Sent;
 
-    /// <summary>A new term: responses to rounds of an older one say nothing about it.</summary>
+    /// <summary>
+    /// Starts the first round of a term. Responses to the rounds of earlier terms confirm nothing from now on.
+    /// </summary>
     public void Begin(long now)
     {
         Start(now);
@@ -31,10 +38,13 @@ internal sealed class ConfirmationRounds
     public long Start(long now)
     {
         Sent++;
-        sentAt[Sent % Remembered] = now;
+        sentAt[Sent % MaxRemembered] = now;
         return Sent;
     }
 
+    /// <summary>
+    /// Notes that a quorum has responded to a round, and returns whether that round was unconfirmed until now.
+    /// </summary>
     public bool Confirm(long round)
     {
         if (round <= Confirmed)
@@ -46,7 +56,7 @@ internal sealed class ConfirmationRounds
         return true;
     }
 
-    /// <summary>Time since the round was sent, or -1 if that is forgotten.</summary>
+    /// <summary>Returns the time since a round was sent, in ns, or -1 if that round is unknown or too old.</summary>
     public long Age(long round, long now) =>
-        round <= 0 || round > Sent || Sent - round >= Remembered ? -1 : now - sentAt[round % Remembered];
+        round <= 0 || round > Sent || Sent - round >= MaxRemembered ? -1 : now - sentAt[round % MaxRemembered];
 }

@@ -1,26 +1,30 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>What the driver has found out, and the core only reads. The driver sets it between two steps.</summary>
+/// <summary>Facts that the driver finds out and the core only reads. The driver sets them between two steps.</summary>
 internal sealed class CoreInputs
 {
-    /// <summary>The silence after which the failure detector would suspect the leader now, ns. The member tells its leader.</summary>
+    /// <summary>
+    /// The silence after which the failure detector would now suspect the leader, in ns. The member reports it to its
+    /// leader.
+    /// </summary>
     public long MeasuredTimeout { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// The data of this replica cannot be served: wrong (S5), lost, or being copied from another member. It votes all the
-    /// same, and tells the leader, which then gives it no other member's vote (E7).
+    /// True if this replica cannot serve its data, because that is wrong (rule S5), lost, or still being copied from
+    /// another member. The member votes all the same. It tells the leader, which then moves no other member's vote to
+    /// it (rule E7).
     /// </summary>
     public bool LacksState { get; set; }
 
     /// <summary>
-    /// The members that this one has a connection with, and itself: bits by position in the configuration. It tells the
-    /// leader, which may be cut off from a member that others hear (E8).
+    /// This member and those that it has a connection with, as bits by position in the configuration. The member
+    /// reports them to the leader, which may be cut off from a member that others still hear (rule E8).
     /// </summary>
     public ulong Hears { get; set; }
 
     /// <summary>
-    /// The members whose clocks are not known to run like this one. As a leader, this member grants them no read lease,
-    /// and does not count their promises (G8).
+    /// The members whose clocks are not known to run at the same rate as this one's. As a leader, this member grants
+    /// them no read lease, and does not count their promises (rule G8).
     /// </summary>
     public IReadOnlyList<MemberId> DoubtedClocks { get; set; } = [];
 }

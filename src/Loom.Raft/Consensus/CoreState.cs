@@ -5,9 +5,17 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// What all roles of a <see cref="RaftCore"/> share: term, vote, commit, configurations, log, and the output under
-/// construction.
+/// The state that all roles of a <see cref="RaftCore"/> share: the term, the vote, the log, the commit index, the
+/// configurations, and the output of the current step.
 /// </summary>
+/// <remarks>
+/// <para>All changes of the term, the vote and the commit index go through this class, and so do all messages. So it
+/// enforces these invariants:</para>
+/// <list type="bullet">
+/// <item>The term and the commit index never decrease, and a vote never changes within its term (rule E3).</item>
+/// <item>A message that promises something waits until that is flushed (rule L8).</item>
+/// </list>
+/// </remarks>
 internal sealed class CoreState(
     RaftCoreOptions options,
     IRaftLog log,
@@ -30,7 +38,7 @@ internal sealed class CoreState(
 
     public Suspicions Suspicions => field ??= new(this);
 
-    /// <summary>Time of the step under way (T1).</summary>
+    /// <summary>The time of the current step, in ns. The core reads no clock (rule T1).</summary>
     public long Now { get; set; }
 
     public RaftRole Role { get; set; }
@@ -47,28 +55,36 @@ internal sealed class CoreState(
 
     public CoreInputs Inputs { get; } = new();
 
-    /// <summary><see cref="RaftCore.FlushTime"/>.</summary>
+    /// <summary>How long a flush of this log has lately taken, in ns (<see cref="RaftCore.FlushTime"/>).</summary>
     public long FlushTime { get; set; }
 
     /// <summary>
-    /// When this replica last heard a leader; on a leader: since when a CommitQuorum has been heard. NoQuorum begins 3E
-    /// after it (N5).
+    /// The time at which this member last heard a leader or, if it leads, last heard a whole quorum. Three election
+    /// timeouts later it reports that it has no quorum (rule N5).
     /// </summary>
     public long LeaderHeardAt { get; set; }
 
-    /// <summary>The members that the leader cannot count on, as it said last (<see cref="MissingMembers"/>).</summary>
+    /// <summary>
+    /// The members that the leader cannot count on, as the leader last reported them (<see cref="MissingMembers"/>).
+    /// </summary>
     public VoterBits Missing { get; set; }
 
-    /// <summary>The newest term that is surely flushed: a message of a later one waits for the flush (L8).</summary>
+    /// <summary>
+    /// The newest term that is known to be flushed. Most messages of a later term wait for the flush (rule L8).
+    /// </summary>
     public long TermOnDisk { get; set; } = hardState.Term;
 
-    /// <summary>This member has readers (<see cref="ReadLeaseWanted"/>).</summary>
+    /// <summary>True if this member has readers, and so wants a read lease (<see cref="ReadLeaseWanted"/>).</summary>
     public bool WantsReadLease { get; set; }
 
-    /// <summary>Before this time the member neither votes nor campaigns, in any term or role (G1).</summary>
+    /// <summary>
+    /// The time until which this member has promised neither to vote nor to campaign, in any term or role (rule G1).
+    /// </summary>
     public long PromisedUntil { get; private set; } = long.MinValue;
 
-    /// <summary>The longest promise that the configuration in force allows, ns; 0: there are no read leases.</summary>
+    /// <summary>
+    /// The max duration of a promise that the configuration in force allows, in ns. It is 0 if read leases are off.
+    /// </summary>
     public long ReadLeaseDuration => Quorum.Configuration.ReadLeaseDuration.Ticks * 100;
 
     public MemberId Self => Options.Self;
@@ -77,11 +93,14 @@ internal sealed class CoreState(
 
     public long ElectionTimeout => Options.ElectionTimeoutNanoseconds;
 
-    /// <summary>A voter of the configuration in force that is not told to abstain (E1).</summary>
+    /// <summary>
+    /// True if this member is a voter in the configuration in force, and its data directory may vote (rule E1).
+    /// </summary>
     public bool MayCampaign => MayVote && Quorum.IsVoter(Quorum.PositionOf(Self));
 
     /// <summary>
-    /// Term and vote go to the log before any entry of that term, and before any message of it can leave (L8).
+    /// Changes the term and the vote, and writes them to the log. They get there before any entry of that term, and
+    /// before any message that depends on them can leave (rule L8).
     /// </summary>
     public void SaveHardState(long term, MemberId vote)
     {
@@ -97,7 +116,7 @@ internal sealed class CoreState(
         Log.Log.SaveHardState(new HardState(term, vote));
     }
 
-    /// <summary>Raises the commit index. True if it moved.</summary>
+    /// <summary>Raises the commit index, and returns whether it has moved. A lower index is ignored.</summary>
     public bool CommitTo(long index)
     {
         if (index <= Commit)
@@ -117,7 +136,7 @@ internal sealed class CoreState(
         return true;
     }
 
-    /// <summary>Committed entries leave the log (L9).</summary>
+    /// <summary>Drops the entries up to an index from the start of the log. They must be committed (rule L9).</summary>
     public void Truncate(long index)
     {
         if (index > Commit)
@@ -132,17 +151,18 @@ internal sealed class CoreState(
     }
 
     /// <summary>
-    /// At the start: the hint of the former life. It is true of a log that held it; entries beyond the log are not here
-    /// to be committed.
+    /// Sets the commit index at a start, from the hint that the previous process has saved. The hint was true of the
+    /// log at that time, so it counts only as far as this log reaches.
     /// </summary>
     public void Recover(long commitHint) => Commit = Math.Max(Log.Log.BaseIndex, Math.Min(commitHint, Log.LastIndex));
 
-    /// <summary>Promises to elect no other leader for so many ns (G1).</summary>
+    /// <summary>Promises to elect no other leader for this many ns from now (rule G1).</summary>
     public void Promise(long duration) => PromisedUntil = Math.Max(PromisedUntil, Now + duration);
 
     /// <summary>
-    /// At the start: the former process may have promised a moment ago (G1). It did so under a configuration of this log.
-    /// Where a later one is committed, all leases of the earlier one have ended (G5).
+    /// Makes the longest possible promise at a start, because the previous process may have promised a moment ago (rule
+    /// G1). That was under a configuration of this log. A configuration can be skipped if a later one is committed,
+    /// because all its leases have ended by then (rule G5).
     /// </summary>
     public void RecoverPromise()
     {
@@ -157,7 +177,10 @@ internal sealed class CoreState(
         }
     }
 
-    /// <summary>Sends a message that promises nothing: at once, unless its term is not on disk yet (L8).</summary>
+    /// <summary>
+    /// Sends a message that promises nothing. It leaves at once, unless it must wait for its term to be flushed (rule
+    /// L8).
+    /// </summary>
     public void Send(Message message)
     {
         if (WouldCountAsAnother(message))
@@ -175,7 +198,9 @@ internal sealed class CoreState(
         }
     }
 
-    /// <summary>Sends a message that promises what was just written: after the flush (L8).</summary>
+    /// <summary>
+    /// Sends a message that promises what was just written to the log, once that is flushed (rule L8).
+    /// </summary>
     public void SendAfterFlush(Message message)
     {
         if (WouldCountAsAnother(message))
@@ -186,8 +211,8 @@ internal sealed class CoreState(
     }
 
     /// <summary>
-    /// An entry of the newest flushed term proves that the term itself is flushed: it stands before its entries in the
-    /// one stream (L8).
+    /// Updates <see cref="TermOnDisk"/> after a flush. A flushed entry proves that its term is flushed too, because a
+    /// term is written before its entries in the same stream (rule L8).
     /// </summary>
     public void LogFlushed()
     {
@@ -199,8 +224,8 @@ internal sealed class CoreState(
     }
 
     /// <summary>
-    /// Whether a message must wait until its term is on this member's disk (L8). A pre-vote and its grant speak of a term
-    /// that no member has entered yet.
+    /// Returns whether a message must wait until its term is on this member's disk (rule L8). A pre-vote and its grant
+    /// need not, because they speak of a term that no member has entered yet.
     /// </summary>
     private static bool WaitsForItsTerm(Message message) =>
         message switch
@@ -212,15 +237,19 @@ internal sealed class CoreState(
         };
 
     /// <summary>
-    /// Such a response to a heartbeat says only that this member knows no later term now, and no crash makes that untrue.
-    /// If it waited for a slow flush, a new leader that needs this member would step down before it came. The next leader
-    /// would bring another term to flush, and so on for ever.
+    /// Returns whether a response to a heartbeat says only that this member knows no later term now. No crash makes
+    /// that untrue, so it needs no flush.
     /// </summary>
+    /// <remarks>
+    /// If it waited for a slow flush, a new leader that needs this member would step down before the response came. The
+    /// next leader would bring another term to flush, and so on for ever.
+    /// </remarks>
     private static bool OnlyConfirmsRound(HeartbeatResponse response) => response is { Round: > 0, PromiseDuration: 0 };
 
     /// <summary>
-    /// This directory has the id of a voter, and may not vote (E1). A leader would count its responses for that voter, so
-    /// it sends none. The handshake keeps such a directory out too, but safety must not rest on that alone.
+    /// Returns whether a response must be dropped, because this data directory has the id of a voter but may not vote
+    /// (rule E1). A leader would count the response for that voter. The handshake keeps such a directory out too, but
+    /// safety must not rest on that alone.
     /// </summary>
     private bool WouldCountAsAnother(Message message) =>
         !MayVote

@@ -3,25 +3,41 @@ using Loom.Raft.Consensus.ReadLeases;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// E9 on the leader: chooses the members that count commitment themselves (<see cref="CommitCounter"/>). A member
-/// counts while it waits for a proposal, if both it and the leader's quorum are far away. Everywhere else the commit
-/// notice comes as soon as reports would, so none are sent. No member counts an entry that waits for the holder of a read
-/// lease, because only the leader knows what the holders have received (G3, G9).
+/// Chooses, on the leader, the followers that find out by themselves when their writes are committed (rule E9). Such a
+/// follower is a <i>counter</i> (<see cref="CommitCounter"/>).
 /// </summary>
+/// <remarks>
+/// <para>A member is a counter while it waits for a proposal, if both it and the leader's quorum are far from the
+/// leader. In all other cases the leader's commit notice arrives as soon as the voters' reports would, so no reports
+/// are sent.</para>
+/// <para>No member counts an entry that waits for the holder of a read lease, because only the leader knows what the
+/// holders have received (rules G3 and G9).</para>
+/// </remarks>
 internal sealed class Counters(CoreState state, LeaderLeases leases)
 {
-    /// <summary>An append names the counters as bits. A member at a later position waits for the commit notice.</summary>
+    /// <summary>
+    /// The number of members that an append can name as counters, with one bit each. A member at a later position waits
+    /// for the commit notice.
+    /// </summary>
     public const int MaxPositions = 64;
 
     private long[] near = [];
 
-    /// <summary>No counter has called a later entry committed in this term. Reads must see this one (R1).</summary>
+    /// <summary>
+    /// The highest index that a counter may have committed in this term. A counter may acknowledge it before the leader
+    /// knows, so linearizable reads must wait for it (rule R1).
+    /// </summary>
     public long Countable { get; private set; }
 
-    /// <summary>A new term: what was counted before lies below its first entry.</summary>
+    /// <summary>
+    /// Resets <see cref="Countable"/> for a new term. All that was counted before lies below the term's first entry.
+    /// </summary>
     public void Begin() => Countable = 0;
 
-    /// <summary>The log ends with proposals of this member, which were not sent to the others yet.</summary>
+    /// <summary>
+    /// Makes a member a counter for the proposals that it has just forwarded, if that saves time. Call it after they
+    /// are appended, and before they are sent.
+    /// </summary>
     public void Proposed(Progress sender, ReadOnlySpan<Progress> members)
     {
         if (
@@ -36,7 +52,13 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
         }
     }
 
-    /// <summary>The counters that an append names, as bits by position. If it names one, its entries are countable.</summary>
+    /// <summary>
+    /// Returns the counters that an append must name, as bits by position. If there is any, the append's entries become
+    /// countable.
+    /// </summary>
+    /// <param name="members">The progress of all members, by position.</param>
+    /// <param name="previous">The index before the first entry of the append.</param>
+    /// <param name="last">The index of its last entry.</param>
     public ulong Mark(ReadOnlySpan<Progress> members, long previous, long last)
     {
         long known = Math.Max(previous, state.Commit);
@@ -44,7 +66,10 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
         int positions = MayCount(last) ? Math.Min(members.Length, MaxPositions) : 0;
         for (int i = 0; i < positions; i++)
         {
-            counters |= members[i].CountsUpTo > known ? 1UL << i : 0;
+            if (members[i].CountsUpTo > known)
+            {
+                counters |= 1UL << i;
+            }
         }
 
         if (counters != 0)

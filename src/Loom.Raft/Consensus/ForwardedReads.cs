@@ -1,28 +1,32 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// Read requests that this member sent to its leader, oldest first. Bounded in number and in time: what the leader does
-/// not respond in time, or before the leader changes, is refused here, and the replica asks again.
-/// </summary>
+/// <summary>Holds the requests for a read index that this member has sent to its leader, oldest first.</summary>
+/// <remarks>
+/// They are bounded in number and in time. A request that the leader has not answered in time, or before the leader
+/// changes, is refused here, and the replica asks again.
+/// </remarks>
 internal sealed class ForwardedReads
 {
     /// <summary>
-    /// Election timeouts for which a response counts: longer than a caller waits. The leader responds once it has committed,
-    /// which takes long on slow disks. The replica asks again much sooner, in case the request was lost.
+    /// The number of election timeouts for which a response still counts, which is longer than a caller waits. The
+    /// leader responds only once the read index is committed, and that takes long on slow disks. The replica retries
+    /// much sooner, in case the request was lost.
     /// </summary>
     public const int Timeouts = 20;
 
-    private const int Limit = 4096;
+    private const int MaxRequests = 4096;
 
     private readonly List<(ulong RequestId, long Deadline)> waiting = [];
 
-    public bool IsFull => waiting.Count >= Limit;
+    public bool IsFull => waiting.Count >= MaxRequests;
 
     public long NextDeadline => waiting.Count == 0 ? long.MaxValue : waiting[0].Deadline;
 
     public void Add(ulong requestId, long deadline) => waiting.Add((requestId, deadline));
 
-    /// <summary>False if it is not awaited (any more).</summary>
+    /// <summary>
+    /// Stops waiting for a request. Returns false if that request is unknown, or was already answered or refused.
+    /// </summary>
     public bool Remove(ulong requestId)
     {
         // Responses come in the order of the requests, so the first is nearly always the one.
@@ -38,7 +42,10 @@ internal sealed class ForwardedReads
         return false;
     }
 
-    /// <summary>Refuses all whose time has come; with <see cref="long.MaxValue"/>, all.</summary>
+    /// <summary>
+    /// Removes each request whose deadline is at or before <paramref name="now"/>, and adds its refusal to a list. Pass
+    /// long.MaxValue to refuse all.
+    /// </summary>
     public void Refuse(long now, List<ReadResponse> into)
     {
         int due = 0;

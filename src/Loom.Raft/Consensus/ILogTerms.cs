@@ -1,13 +1,19 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>The terms of the entries that a replica keeps. An observer knows only these of a log.</summary>
+/// <summary>
+/// Supplies the terms of the entries that a replica keeps. That is all that an observer knows of a log.
+/// </summary>
 internal interface ILogTerms
 {
     /// <summary>
-    /// Index before the first kept entry (0 in a log that was never truncated); its term is <c>TermAt(BaseIndex)</c>.
+    /// The index before the first entry that is kept, or 0 if the log was never truncated. <see cref="TermAt"/> still
+    /// knows its term.
     /// </summary>
     long BaseIndex { get; }
 
-    /// <summary>Term of the entry at <paramref name="index"/>, which must lie in [BaseIndex, LastIndex].</summary>
+    /// <summary>
+    /// Returns the term of the entry at an index, which must lie between <see cref="BaseIndex"/> and the log's last
+    /// index, inclusive.
+    /// </summary>
     long TermAt(long index);
 }

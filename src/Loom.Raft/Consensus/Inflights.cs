@@ -1,7 +1,8 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Appends sent to one peer and not acknowledged: a queue of (last index, bytes), bounded by count and bytes (P5).
+/// Tracks the appends that the leader has sent to one peer and that are not acknowledged yet. It bounds their number
+/// and their bytes, so that a slow peer cannot use up the leader's memory (rule P5).
 /// </summary>
 internal sealed class Inflights(int maxMessages, long maxBytes)
 {
@@ -21,7 +22,7 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
         bytes += size;
     }
 
-    /// <summary>Everything up to this index was acknowledged.</summary>
+    /// <summary>Forgets the appends that end at or before this index, which the peer has acknowledged.</summary>
     public void FreeTo(long index)
     {
         while (sent.Count > 0 && sent.Peek().Index <= index)

@@ -2,13 +2,15 @@ using Loom.Raft.Consensus.ReadLeases;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>Appends the entries of the leader's term to its own log, stamped with cluster time (T5).</summary>
+/// <summary>
+/// Appends the entries of the leader's term to its own log, each with the current cluster time (rule T5).
+/// </summary>
 internal sealed class LeaderLog(CoreState state, AwaitedEntries awaited)
 {
-    /// <summary>Index of this term's first entry: everything that former leaders committed lies below it.</summary>
+    /// <summary>The index of this term's first entry. All that former leaders have committed lies before it.</summary>
     public long FirstOfTerm { get; private set; }
 
-    /// <summary>The term begins behind what is in the log.</summary>
+    /// <summary>Starts a term of this leader after the last entry of the log.</summary>
     public void Begin()
     {
         state.Log.Forget();
@@ -16,14 +18,16 @@ internal sealed class LeaderLog(CoreState state, AwaitedEntries awaited)
         FirstOfTerm = state.Log.LastIndex + 1;
     }
 
-    /// <summary>One entry.</summary>
+    /// <summary>Appends one entry with the next index, the current term and the current cluster time.</summary>
     public void Append(EntryKind kind, ReadOnlyMemory<byte> body) =>
         Append(
             [new Entry(state.Log.LastIndex + 1, state.Term, kind, state.ClusterTime.StampAt(state.Now), body)],
             body.Length
         );
 
-    /// <summary>Entries that follow the last one, with the size of their bodies.</summary>
+    /// <summary>
+    /// Appends entries that already have the next indexes. <paramref name="bytes"/> is the total size of their bodies.
+    /// </summary>
     public void Append(Entry[] entries, long bytes)
     {
         state.Log.Log.Append(entries);

@@ -1,8 +1,8 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Admits proposals on the leader and appends them as entries. It refuses them during a transfer (E6), and beyond the
-/// budget (P5).
+/// Turns proposals into entries of the leader's log. It refuses them during a transfer of leadership (rule E6), and
+/// while too many bytes are uncommitted or unapplied (rule P5).
 /// </summary>
 internal sealed class LeaderProposals(
     CoreState state,
@@ -11,7 +11,10 @@ internal sealed class LeaderProposals(
     LeadershipTransfer transfer
 )
 {
-    /// <summary>Responds to every item. True: something was appended.</summary>
+    /// <summary>
+    /// Appends the proposals that are admitted, and adds a receipt or a refusal for each one to
+    /// <see cref="Output.Proposals"/>. Returns whether any was appended.
+    /// </summary>
     public bool Append(IReadOnlyList<ProposalItem> items)
     {
         Entry[] entries = new Entry[items.Count];

@@ -2,27 +2,36 @@ using Loom.Raft.Consensus.ReadLeases;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// Hands leadership over to a named voter (E6, thesis 3.10): the target catches up, is told to campaign, and has until
-/// the deadline. Meanwhile the leader takes no proposals and no reads. The order overrides the voters' promises, so all
-/// read leases end before it (G5).
-/// </summary>
+/// <summary>Transfers leadership to a named voter (rule E6, and section 3.10 of the Raft thesis).</summary>
+/// <remarks>
+/// <para>The leader stops taking proposals and reads, and lets the target catch up. It then orders the target to
+/// campaign, with a <see cref="TimeoutNow"/>. If the target does not lead by the deadline, the leader goes on as
+/// before.</para>
+/// <para>That order overrides the voters' promise to elect no other leader, so all read leases must end before it is
+/// sent (rule G5).</para>
+/// </remarks>
 internal sealed class LeadershipTransfer(CoreState state, Replicator replicator, LeaderReads reads, LeaderLeases leases)
 {
     private MemberId target;
     private bool ordered;
 
-    /// <summary>The newest term in which an order was sent. It may arrive at any later time of that term.</summary>
+    /// <summary>
+    /// The newest term in which this member has sent a <see cref="TimeoutNow"/>. That message may still arrive at any
+    /// later time of the term.
+    /// </summary>
     private long orderedIn;
 
-    /// <summary>When the transfer is given up; long.MaxValue: none is under way.</summary>
+    /// <summary>The time at which the transfer is given up, or long.MaxValue if none is under way.</summary>
     public long Deadline { get; private set; } = long.MaxValue;
 
     public bool IsActive => !target.IsNone;
 
     private bool AwaitsLeases => leases.Granted.Count > 0;
 
-    /// <summary>Ignored for a target that is no other voter, or is the target already.</summary>
+    /// <summary>
+    /// Starts a transfer to a voter. It does nothing if the target is this member, is no voter, or is the target
+    /// already.
+    /// </summary>
     public void Begin(MemberId to)
     {
         int position = state.Quorum.PositionOf(to);
@@ -39,7 +48,10 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
         OrderCampaign();
     }
 
-    /// <summary>Tells the target to campaign, once, as soon as it holds the whole log and no read lease is out.</summary>
+    /// <summary>
+    /// Tells the target to campaign, once it has flushed the whole log and all read leases have ended. It does so only
+    /// once in a transfer.
+    /// </summary>
     public void OrderCampaign()
     {
         if (
@@ -50,15 +62,18 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
             && member.Match == state.Log.LastIndex
         )
         {
-            (ordered, orderedIn) = (true, state.Term);
+            ordered = true;
+            orderedIn = state.Term;
             state.Send(new TimeoutNow(state.Self, target, state.Term));
         }
     }
 
-    /// <summary>The target did not become leader in time: this member goes on leading.</summary>
+    /// <summary>
+    /// Ends the transfer if the target has not become the leader in time. This member then goes on leading.
+    /// </summary>
     public void GiveUpIfOverdue()
     {
-        // The lease of a dead holder ends by time. The target gets its chance after that.
+        // A dead holder never releases its lease. Extend the deadline, so that the target has time after the expiry.
         if (IsActive && AwaitsLeases)
         {
             Deadline = Math.Max(Deadline, state.Now + (state.ElectionTimeout / 2));

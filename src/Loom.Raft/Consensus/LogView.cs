@@ -1,8 +1,8 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// What the core asks of its log beyond <see cref="IRaftLog"/>: comparisons, the search for a conflict, and reads
-/// shared between peers.
+/// Adds to <see cref="IRaftLog"/> what the core needs beyond storage: it compares logs, searches for the point where
+/// two logs agree, and caches one read for all peers.
 /// </summary>
 internal sealed class LogView(IRaftLog log)
 {
@@ -19,14 +19,15 @@ internal sealed class LogView(IRaftLog log)
     public long TermAt(long index) => log.TermAt(index);
 
     /// <summary>
-    /// True if the entry at <paramref name="index"/> is here and has this term; the base counts as an entry.
+    /// Returns whether the log has an entry with this index and term. The log's base counts as an entry.
     /// </summary>
     public bool Holds(long index, long term) =>
         index >= log.BaseIndex && index <= log.LastIndex && log.TermAt(index) == term;
 
     /// <summary>
-    /// Thesis 3.6.1: a candidate with this last entry is at least as complete as the log here, unflushed entries
-    /// included (L8).
+    /// Returns whether a log that ends with this index and term is at least as up to date as this one. The later last
+    /// term wins, and with equal terms the longer log (section 3.6.1 of the Raft thesis). Unflushed entries count here
+    /// (rule L8).
     /// </summary>
     public bool IsUpToDate(long lastIndex, long lastTerm)
     {
@@ -35,10 +36,13 @@ internal sealed class LogView(IRaftLog log)
     }
 
     /// <summary>
-    /// The largest index ≤ <paramref name="index"/> whose term is ≤ <paramref name="term"/>: the last place where a log
-    /// that ends there in that term can agree with this one. Both sides use it, so a probe skips a whole term at a time
-    /// (thesis 5.3). Terms never decrease along a log: binary search.
+    /// Returns the highest index up to <paramref name="index"/> whose entry has at most this term. That is the last
+    /// point at which this log can agree with one that has this term at that index.
     /// </summary>
+    /// <remarks>
+    /// Both the leader and the follower use it, so each probe skips a whole term (section 5.3 of the Raft thesis).
+    /// Terms never decrease along a log, which allows a binary search.
+    /// </remarks>
     public long LastWithTermAtMost(long index, long term)
     {
         long end = Math.Min(index, log.LastIndex) + 1;
@@ -46,8 +50,8 @@ internal sealed class LogView(IRaftLog log)
     }
 
     /// <summary>
-    /// Entries from <paramref name="from"/>, for an append. All peers that stand at the same place share one read, and
-    /// the leader's own proposals none.
+    /// Returns the entries for an append, starting at <paramref name="from"/>. Peers that need the same entries share
+    /// one read of the log, and entries that the leader has just appended need none.
     /// </summary>
     public LogSlice Read(long from, long maxBytes)
     {
@@ -68,7 +72,8 @@ internal sealed class LogView(IRaftLog log)
     }
 
     /// <summary>
-    /// These entries, just appended, are the log's last ones: the next read from there needs no copy.
+    /// Caches entries that start at <paramref name="from"/>, so that a <see cref="Read"/> from there returns them for
+    /// as long as the log does not grow.
     /// </summary>
     public void Remember(long from, LogSlice slice)
     {
@@ -77,9 +82,9 @@ internal sealed class LogView(IRaftLog log)
         cached = slice;
     }
 
-    /// <summary>The log was cut or stops being this leader's: forget the shared read.</summary>
+    /// <summary>Drops the cached entries, because the log was cut or another leadership starts.</summary>
     public void Forget() => cached = default;
 }
 
-/// <summary>Consecutive entries and the bytes of their bodies.</summary>
+/// <summary>Consecutive entries, with the total size of their bodies in bytes.</summary>
 internal readonly record struct LogSlice(IReadOnlyList<Entry> Entries, long Bytes);

@@ -3,12 +3,16 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// The cluster lacks entries that this member knows to be committed. No fault that Loom tolerates leads there: a quorum
-/// has forgotten them, as after old copies of its directories were put back. This member may be the last that has them.
+/// Builds the error for a member that finds that the cluster lacks entries which it knows to be committed (rule E16).
 /// </summary>
+/// <remarks>
+/// No fault that Loom tolerates leads there. A quorum must have forgotten the entries, for example because old copies
+/// of its data directories were put back. This member may be the last one that has them.
+/// </remarks>
 internal static class LostWrites
 {
-    /// <param name="first">The first entry that is known to differ.</param>
+    /// <summary>Returns the error that stops this member, and tells the operator to keep its data directory.</summary>
+    /// <param name="first">The index of the first entry that is known to differ.</param>
     /// <param name="commit">This member's commit index.</param>
     public static RaftException From(long first, long commit) =>
         new LostWritesException(

@@ -1,14 +1,16 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// E9: a voter tells a counter how far its log is flushed and equal to that of this term's leader. The message is the
-/// <see cref="AppendAccepted"/> that the leader gets.
+/// Sends a voter's report to the followers that count commits themselves (rule E9). The report says how far the voter's
+/// log is flushed and equal to that of this term's leader. It is the same <see cref="AppendAccepted"/> that the leader
+/// gets.
 /// </summary>
 internal static class MatchReport
 {
     /// <summary>
-    /// To the counters that an append has named. While the leader has another configuration, the positions may mean
-    /// other members. That costs time only: a report is true for every member.
+    /// Sends a report to each counter that an append has named, if this member is a voter. While the leader has another
+    /// configuration, the bits may mean other members here. That costs only time, because a report is true whichever
+    /// member gets it.
     /// </summary>
     public static void SendToAll(CoreState state, ulong counters, long match)
     {
@@ -27,7 +29,7 @@ internal static class MatchReport
         }
     }
 
-    /// <summary>The report leaves after the flush (L8).</summary>
+    /// <summary>Sends a report to one counter, after the log is flushed (rule L8).</summary>
     public static void Send(CoreState state, MemberId counter, long match)
     {
         AppendAccepted report = new(state.Self, counter, state.Term) { Match = match };

@@ -1,35 +1,54 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// Which members the leader cannot count on. It has not heard them for an election timeout, or they still lack what was
-/// committed an election timeout ago, or their match has stood still for two although entries wait for it.
-/// This is the one meaning of "not well" (E12): for status, for the proof before a change, for the autopilot (E7), and for
-/// <see cref="Counters"/>.
-/// A heartbeat has them as bits by position in the configuration at the follower's match: both logs agree on that one.
-/// Where the heartbeat names no match, each side can only take its newest.
-/// </summary>
+/// <summary>Finds the members that the leader cannot count on, and shares that list with the followers.</summary>
+/// <remarks>
+/// <para>A member is <i>missing</i> in each of these cases (rule E12):</para>
+/// <list type="bullet">
+/// <item>The leader has not heard it for an election timeout.</item>
+/// <item>It still lacks entries that were committed an election timeout ago.</item>
+/// <item>It has flushed nothing for two election timeouts, although entries wait for it.</item>
+/// </list>
+/// <para>The status, the check before a change of the members, the autopilot (rule E7) and <see cref="Counters"/> all
+/// use this one definition.</para>
+/// <para>A heartbeat carries the list as bits by position. The positions are those of the configuration at the
+/// follower's match, because both logs agree on that one. If the heartbeat names no match, each side can only take its
+/// newest configuration.</para>
+/// </remarks>
 internal sealed class MissingMembers(CoreState state)
 {
+    /// <summary>An earlier commit index, which each member should have reached by now.</summary>
     private long expected;
+
     private long nextExpected;
     private long sampledAt;
 
-    /// <summary>The term begins: only members that respond in it count.</summary>
+    /// <summary>
+    /// Starts the measurement anew for a term of this leader. Only members that respond in this term count as well.
+    /// </summary>
     public void Begin()
     {
-        expected = nextExpected = state.Commit;
+        expected = state.Commit;
+        nextExpected = state.Commit;
         sampledAt = state.Now;
     }
 
-    /// <summary>At each heartbeat.</summary>
+    /// <summary>
+    /// Notes the commit index once in each election timeout, and expects all members to have reached the one noted
+    /// before. Call it at each heartbeat.
+    /// </summary>
     public void Sample()
     {
         if (state.Now - sampledAt >= state.ElectionTimeout)
         {
-            (expected, nextExpected, sampledAt) = (nextExpected, state.Commit, state.Now);
+            expected = nextExpected;
+            nextExpected = state.Commit;
+            sampledAt = state.Now;
         }
     }
 
+    /// <summary>
+    /// Updates <see cref="Progress.IsMissing"/> of each member, and returns the set of those that are missing.
+    /// </summary>
     public VoterBits Find(ReadOnlySpan<Progress> members)
     {
         ulong missing = 0;
@@ -42,16 +61,24 @@ internal sealed class MissingMembers(CoreState state)
             member.IsMissing =
                 IsStalled(member)
                 || (!isSelf && (state.Now - member.LastHeard > state.ElectionTimeout || match < expected));
-            missing |= member.IsMissing ? 1UL << i : 0;
+            if (member.IsMissing)
+            {
+                missing |= 1UL << i;
+            }
         }
 
         return new VoterBits(state.Quorum.Configuration, missing);
     }
 
-    /// <summary>Where each write waits for this member, the commit index stands still too, and does not show it.</summary>
+    /// <summary>
+    /// Returns whether a member has flushed nothing for too long. If every write needs this member, the commit index
+    /// stands still too, so a comparison with that index would not show it.
+    /// </summary>
     private bool IsStalled(Progress member) => member.StalledFor > 2 * state.ElectionTimeout;
 
-    /// <summary>On the leader: the bits for a heartbeat that names this match.</summary>
+    /// <summary>
+    /// Returns the leader's list of missing members as the bits for a heartbeat that names this match.
+    /// </summary>
     public static ulong BitsFor(CoreState leader, long match)
     {
         VoterBits missing = leader.Missing;
@@ -63,13 +90,19 @@ internal sealed class MissingMembers(CoreState state)
         ulong bits = 0;
         foreach (MemberId id in leader.Quorum.Ids)
         {
-            bits |= missing.Contains(id) ? VoterBits.BitOf(id, shared) : 0;
+            if (missing.Contains(id))
+            {
+                bits |= VoterBits.BitOf(id, shared);
+            }
         }
 
         return bits;
     }
 
-    /// <summary>On a follower. Where the configuration has left its log, it keeps what it was told before.</summary>
+    /// <summary>
+    /// Takes the list of missing members from a heartbeat, on a follower. If the configuration of those bits has left
+    /// its log, the follower keeps the previous list.
+    /// </summary>
     public static void Read(CoreState follower, Heartbeat heartbeat)
     {
         if (SharedAt(follower, heartbeat.Match) is { } shared)

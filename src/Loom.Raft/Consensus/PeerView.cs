@@ -1,16 +1,23 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>What a leader knows of another member, for status and for the choice of a transfer's target.</summary>
-/// <param name="Id">The member.</param>
-/// <param name="Match">Index known to be flushed there and equal to this log; 0 until it responded in this term.</param>
-/// <param name="Next">Index of the next entry to send: 0 &lt;= Match &lt; Next (L9).</param>
-/// <param name="LastHeard">Time of its last message in this term; the start of the term before that.</param>
-/// <param name="RoundTripNanoseconds">Smoothed round trip of heartbeats, without flushes; 0 while unknown.</param>
-/// <param name="Replicating">Appends are pipelined to it; false while the leader still looks for the point where the
-/// logs agree.</param>
-/// <param name="NeedsSnapshot">The entries that it needs have left this log (S4).</param>
-/// <param name="Forgot">It refuses, again and again, what it had acknowledged in this term: its log is shorter than it
-/// promised (E1).</param>
+/// <summary>
+/// A copy of what a leader knows about another member, for code outside the core, such as the status and the choice of
+/// a transfer's target.
+/// </summary>
+/// <param name="Id">The member's id.</param>
+/// <param name="Match">The index up to which the member's log is known to be flushed and equal to the leader's. It is 0
+/// until the member has responded in this term.</param>
+/// <param name="Next">The index of the next entry to send to the member. It is always above the match (rule
+/// L9).</param>
+/// <param name="LastHeard">The time of the member's last message in this term, or the start of the term if there was
+/// none.</param>
+/// <param name="RoundTripNanoseconds">The smoothed round trip of heartbeats, which includes no flush. It is 0 while
+/// unknown.</param>
+/// <param name="Replicating">True if appends are pipelined to the member. It is false while the leader still looks for
+/// the point where the logs agree.</param>
+/// <param name="NeedsSnapshot">True if the entries that the member needs have left the leader's log (rule S4).</param>
+/// <param name="Forgot">True if the member keeps refusing entries that it had acknowledged in this term, so its log is
+/// shorter than it promised (rule E1).</param>
 internal readonly record struct PeerView(
     MemberId Id,
     long Match,
@@ -23,7 +30,8 @@ internal readonly record struct PeerView(
 )
 {
     /// <summary>
-    /// Its log is in order, but its data cannot be served: wrong (S5), lost, or being copied from another member.
+    /// True if the member's log is in order, but it cannot serve its data. That data is wrong (rule S5), lost, or still
+    /// being copied from another member.
     /// </summary>
     public bool LacksState { get; init; }
 
@@ -33,7 +41,9 @@ internal readonly record struct PeerView(
     /// <inheritdoc cref="Progress.StalledFor"/>
     public long StalledFor { get; init; }
 
-    /// <summary>The members that it hears (<see cref="CoreInputs.Hears"/>).</summary>
+    /// <summary>
+    /// The members that this member has a connection with, as bits by position (<see cref="CoreInputs.Hears"/>).
+    /// </summary>
     public ulong Hears { get; init; }
 
     public static PeerView Of(Progress member) =>

@@ -4,25 +4,35 @@ using Loom.Raft.Consensus.ReadLeases;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// What a leader knows of one member. Invariant: 0 &lt;= Match &lt; Next (L9).
-/// It <i>probes</i> (one append at a time, to find where the logs agree) until an append is accepted, then
-/// <i>replicates</i> (pipelined, Next runs ahead of the responses).
-/// When the entry that it needs has left this log it <i>needs a snapshot</i>, and nothing but a response from at or
-/// above the log's base ends that.
+/// What the leader knows about one member: how much of the log it has, what to send it next, and how well it responds.
 /// </summary>
+/// <remarks>
+/// <para>The leader sends to a member in one of three modes:</para>
+/// <list type="bullet">
+/// <item>It <i>probes</i> until an append is accepted. It sends one append at a time, to find the point where the two
+/// logs agree.</item>
+/// <item>It then <i>replicates</i>. Appends are pipelined, so <see cref="Next"/> runs ahead of the responses.</item>
+/// <item>The member <i>needs a snapshot</i> if its next entry has left the leader's log. Only an acknowledgement at or
+/// above the log's base ends that.</item>
+/// </list>
+/// <para>The invariant is: 0 ≤ <see cref="Match"/> &lt; <see cref="Next"/> (rule L9).</para>
+/// </remarks>
 internal sealed class Progress(MemberId id, int inflightMessages, long inflightBytes, long next, long now)
 {
     /// <summary>
-    /// Refusals of what was accepted in an earlier confirmation round, each of a later round: a single one may be a
-    /// mistake of the network.
+    /// How often a member must refuse entries that it had acknowledged before it counts as having lost them. Each
+    /// refusal must be of a later round than the one before, because a single one may be a mistake of the network.
     /// </summary>
     private const int RefusalsUntilForgot = 3;
 
-    /// <summary>Fewer round trips say little about a link: all of them may have met a busy moment.</summary>
+    /// <summary>
+    /// The number of round trips after which the shortest one is trusted. Fewer say little about a link, because all of
+    /// them may have met a busy moment.
+    /// </summary>
     private const int RoundTripsUntilKnown = 8;
 
     private long roundTrips;
-    private long leastRoundTrip = long.MaxValue;
+    private long minRoundTrip = long.MaxValue;
     private long newestRoundTrip;
     private int refusals;
     private long refusedRound;
@@ -31,38 +41,58 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     public MemberId Id { get; } = id;
 
-    /// <summary>Flushed there, and equal to this log: what the member itself said in this term.</summary>
+    /// <summary>
+    /// The index up to which the member's log is flushed and equal to the leader's, as the member itself has said in
+    /// this term.
+    /// </summary>
     public long Match { get; private set; }
 
+    /// <summary>The index of the next entry to send to the member.</summary>
     public long Next { get; private set; } = next;
 
     public bool Replicating { get; private set; }
 
     public bool NeedsSnapshot { get; private set; }
 
-    /// <summary>The least index of a snapshot that helps it, as it was told; 0 before it was.</summary>
+    /// <summary>
+    /// The index that the member was told its snapshot must reach at least, or 0 if it has not been told yet.
+    /// </summary>
     public long SnapshotIndex { get; private set; }
 
-    /// <summary>When it was last told so.</summary>
+    /// <summary>The time at which the member was last told that it needs a snapshot.</summary>
     public long SnapshotAskedAt { get; private set; }
 
-    /// <summary>Since when this log is kept from <see cref="PinnedIndex"/> on (S4).</summary>
+    /// <summary>
+    /// The time since which the leader has kept its log from <see cref="PinnedIndex"/> on for this member (rule S4).
+    /// </summary>
     public long PinnedAt { get; private set; }
 
-    /// <summary>It has its snapshot, and still lacks entries that were committed during the transfer.</summary>
+    /// <summary>
+    /// True if the member has installed its snapshot, and still lacks entries that were committed during the download.
+    /// </summary>
     public bool CatchesUp { get; set; }
 
     /// <summary>
-    /// This log is kept from here on; 0: it is not. That lasts beyond the snapshot. Else a member would need the next one
-    /// at once, if much was written during the transfer.
+    /// The index from which the leader keeps its log for this member, or 0 if it keeps nothing for it. That lasts until
+    /// the member has caught up. Otherwise it would need the next snapshot at once, if much was written during the
+    /// download.
     /// </summary>
-    public long PinnedIndex =>
-        NeedsSnapshot ? SnapshotIndex
-        : CatchesUp ? Match
-        : 0;
+    public long PinnedIndex
+    {
+        get
+        {
+            if (NeedsSnapshot)
+            {
+                return SnapshotIndex;
+            }
+
+            return CatchesUp ? Match : 0;
+        }
+    }
 
     /// <summary>
-    /// Probing: the one append is out. A heartbeat's response ends the pause, for the append may be lost.
+    /// True while the one append of a probe is unanswered. The response to a heartbeat also ends the pause, because the
+    /// append may have been lost.
     /// </summary>
     public bool ProbePaused { get; set; }
 
@@ -72,62 +102,95 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     public long LastHeard { get; private set; } = now;
 
-    /// <summary>When the failure detector first suspected it in its present silence; long.MaxValue: it has not.</summary>
+    /// <summary>
+    /// The time at which the failure detector first suspected the member in its present silence, or long.MaxValue if it
+    /// is not suspected.
+    /// </summary>
     public long SuspectedAt { get; set; } = long.MaxValue;
 
-    /// <summary>Its newest response to a periodic heartbeat; null before the first of this term.</summary>
+    /// <summary>
+    /// What the member has reported in its newest response to a periodic heartbeat, or null before the first one of
+    /// this term.
+    /// </summary>
     public FailoverReport? Report { get; set; }
 
-    /// <summary>The leader cannot count on it (<see cref="MissingMembers"/>).</summary>
+    /// <summary>
+    /// True if the leader cannot count on this member, because it is silent, behind or stalled
+    /// (<see cref="MissingMembers"/>).
+    /// </summary>
     public bool IsMissing { get; set; }
 
-    /// <summary>For so long it has lacked entries and flushed none of them, ns.</summary>
+    /// <summary>How long the member has lacked entries without flushing any of them, in ns.</summary>
     public long StalledFor { get; private set; }
 
-    /// <summary>Its data cannot be served, by its own word (<see cref="CoreInputs.LacksState"/>).</summary>
+    /// <summary>
+    /// True if the member has reported that it cannot serve its data (<see cref="CoreInputs.LacksState"/>).
+    /// </summary>
     public bool LacksState { get; set; }
 
     /// <summary>
-    /// The members that it hears, by its own word (<see cref="CoreInputs.Hears"/>). They are bits by position, so this is 0
-    /// until it has spoken with the leader's configuration.
+    /// The members that this member has reported a connection with (<see cref="CoreInputs.Hears"/>). They are bits by
+    /// position, so the value is 0 until the member has the leader's configuration.
     /// </summary>
     public ulong Hears { get; set; }
 
-    /// <summary>Newest confirmation round that it responded to.</summary>
+    /// <summary>The newest round of heartbeats that the member has responded to.</summary>
     public long AckedRound { get; private set; }
 
-    /// <summary>Newest commit index sent to it.</summary>
+    /// <summary>The newest commit index that was sent to the member.</summary>
     public long CommitSent { get; set; }
 
     public long RoundTripNanoseconds { get; private set; }
 
-    /// <summary>A pause of the member stays in the smoothed round trip for seconds. This one forgets it at once.</summary>
+    /// <summary>
+    /// The smaller of the smoothed round trip and the newest one. A pause of the member raises the smoothed value for
+    /// seconds, but this one recovers at once.
+    /// </summary>
     public long CurrentRoundTripNanoseconds => Math.Min(RoundTripNanoseconds, newestRoundTrip);
 
-    /// <summary>The shortest round trip in this term: load does not raise it. 0 while unknown.</summary>
-    public long LeastRoundTripNanoseconds => roundTrips < RoundTripsUntilKnown ? 0 : leastRoundTrip;
+    /// <summary>
+    /// The shortest round trip in this term, which load does not raise. It is 0 until enough were measured.
+    /// </summary>
+    public long LeastRoundTripNanoseconds => roundTrips < RoundTripsUntilKnown ? 0 : minRoundTrip;
 
-    /// <summary>It waits for proposals up to this index, and counts their commitment itself (E9).</summary>
+    /// <summary>
+    /// The index of the last proposal that the member waits for, and whose commit it counts itself (rule E9).
+    /// </summary>
     public long CountsUpTo { get; set; }
 
     /// <summary>
-    /// Match at the previous heartbeat: a window that did not move between two heartbeats may have lost an append.
+    /// The match at the previous heartbeat. If it has not moved since, although appends are in flight, one of them may
+    /// have been lost.
     /// </summary>
     public long MatchAtHeartbeat { get; set; }
 
     /// <summary>
-    /// It goes on refusing what it had acknowledged in this term: it lost its disk, or the end of its log (E1).
+    /// True if the member keeps refusing entries that it had acknowledged in this term. It has then lost its disk, or
+    /// the end of its log (rule E1).
     /// </summary>
     public bool Forgot => refusals >= RefusalsUntilForgot;
 
     public bool MaySend => !NeedsSnapshot && (Replicating ? !Inflights.IsFull : !ProbePaused);
 
-    public void Heard(long time) => (LastHeard, SuspectedAt) = (time, long.MaxValue);
+    public void Heard(long time)
+    {
+        LastHeard = time;
+        SuspectedAt = long.MaxValue;
+    }
 
-    /// <summary>Its vote has said that its log ends here, as a prefix of this one. So there is nothing to probe.</summary>
-    public void ReplicateAfter(long index) => (Next, Replicating) = (index + 1, true);
+    /// <summary>
+    /// Starts to replicate without a probe, because the member's vote has shown that its log equals the leader's and
+    /// ends at this index.
+    /// </summary>
+    public void ReplicateAfter(long index)
+    {
+        Next = index + 1;
+        Replicating = true;
+    }
 
-    /// <summary>True if the response raises what is known.</summary>
+    /// <summary>
+    /// Notes that the member has responded to a round, and returns whether that round is newer than all before.
+    /// </summary>
     public bool AckRound(long round)
     {
         if (round <= AckedRound)
@@ -139,22 +202,31 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         return true;
     }
 
-    /// <summary>After every step of the leader, whose log ends at <paramref name="lastIndex"/>.</summary>
+    /// <summary>
+    /// Updates <see cref="StalledFor"/>. Call it after every step of the leader, whose log ends at
+    /// <paramref name="lastIndex"/>.
+    /// </summary>
     public void ObserveMatch(long match, long lastIndex, long time)
     {
-        advancedAt = match > matchSeen || match >= lastIndex ? time : advancedAt;
-        (matchSeen, StalledFor) = (match, time - advancedAt);
+        if (match > matchSeen || match >= lastIndex)
+        {
+            advancedAt = time;
+        }
+
+        matchSeen = match;
+        StalledFor = time - advancedAt;
     }
 
     public void ObserveRoundTrip(long nanoseconds)
     {
         roundTrips++;
         newestRoundTrip = nanoseconds;
-        leastRoundTrip = Math.Min(leastRoundTrip, nanoseconds);
+        minRoundTrip = Math.Min(minRoundTrip, nanoseconds);
         RoundTripNanoseconds =
             RoundTripNanoseconds == 0 ? nanoseconds : RoundTripNanoseconds + ((nanoseconds - RoundTripNanoseconds) / 8);
     }
 
+    /// <summary>Notes an append that was sent to the member, with its last index and the size of its entries.</summary>
     public void Sent(long lastIndex, long bytes)
     {
         if (Replicating)
@@ -169,7 +241,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         }
     }
 
-    /// <summary>The entry before the next one to send has left this log.</summary>
+    /// <summary>Stops sending entries to the member, because those that it needs have left the leader's log.</summary>
     public void NeedSnapshot()
     {
         if (!NeedsSnapshot)
@@ -183,8 +255,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// It is alive, and told to get a snapshot. The index stays, and this log with it, until the log moved on all the
-    /// same.
+    /// Notes that the member is being told to get a snapshot. The index that it must reach stays the same, and the
+    /// leader keeps its log from there, unless the log has been cut beyond that index all the same.
     /// </summary>
     public void AskSnapshot(long baseIndex, long now)
     {
@@ -197,26 +269,31 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         SnapshotAskedAt = now;
     }
 
-    /// <summary>The member holds everything up to here. True if that is news.</summary>
-    /// <param name="match">Flushed there and equal to this log.</param>
-    /// <param name="baseIndex">Where this log begins: below it nothing can be sent.</param>
-    /// <param name="round">Confirmation round in which the append was sent: refusals of earlier ones say nothing any
-    /// more.</param>
+    /// <summary>
+    /// Notes that the member has accepted an append, and starts to replicate if the leader was probing.
+    /// </summary>
+    /// <param name="match">The index up to which the member's log is flushed and equal to the leader's.</param>
+    /// <param name="baseIndex">The base of the leader's log, up to which no entries can be sent.</param>
+    /// <param name="round">The round in which the append was sent. Refusals from earlier rounds no longer
+    /// count.</param>
+    /// <returns>True if <see cref="Match"/> has risen.</returns>
     public bool Accepted(long match, long baseIndex, long round)
     {
-        bool news = match > Match;
-        if (news)
+        bool hasRisen = match > Match;
+        if (hasRisen)
         {
             Match = match;
         }
 
-        (refusals, refusedRound) = (0, Math.Max(refusedRound, round));
+        refusals = 0;
+        refusedRound = Math.Max(refusedRound, round);
         Inflights.FreeTo(match);
         if (!Replicating && match >= baseIndex)
         {
             if (NeedsSnapshot)
             {
-                (CatchesUp, PinnedAt) = (true, LastHeard);
+                CatchesUp = true;
+                PinnedAt = LastHeard;
             }
 
             NeedsSnapshot = false;
@@ -231,16 +308,15 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         }
 
         AssertOrder();
-        return news;
+        return hasRisen;
     }
 
-    /// <summary>
-    /// The member refused the append after <paramref name="previous"/>. False: an old response, overtaken by what is
-    /// known since.
-    /// </summary>
-    /// <param name="previous">Index before the refused append.</param>
-    /// <param name="retry">Where the logs may agree.</param>
-    /// <param name="round">Confirmation round in which the append was sent.</param>
+    /// <summary>Notes that the member has refused an append, and goes back to probing at an earlier index.</summary>
+    /// <param name="previous">The index before the first entry of the refused append.</param>
+    /// <param name="retry">The highest index at which the two logs may still agree.</param>
+    /// <param name="round">The round in which the append was sent.</param>
+    /// <returns>True if the leader should send the next probe now. It is false if the refusal is outdated, or the same
+    /// probe would only be refused again.</returns>
     public bool Refused(long previous, long retry, long round)
     {
         bool old = NeedsSnapshot || (Replicating ? previous <= Match : previous != Next - 1);
@@ -254,11 +330,15 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         Probe(probe);
         if (again)
         {
-            // The member refuses what it had acknowledged: it lost its disk (E1). The same append at once would go back
-            // and forth without end, and every duplicate would multiply it; the next heartbeat's response is soon enough.
+            // The member refuses what it had acknowledged, so it has lost its disk (rule E1). Wait for the next
+            // heartbeat. An immediate retry would go back and forth without end, and each duplicate would multiply it.
             ProbePaused = true;
-            refusals += round > refusedRound ? 1 : 0;
-            refusedRound = Math.Max(refusedRound, round);
+            if (round > refusedRound)
+            {
+                refusals++;
+                refusedRound = round;
+            }
+
             return false;
         }
 
@@ -266,8 +346,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// Its connection was lost: what was in flight is gone. A snapshot may be resumed: that need
-    /// stays.
+    /// Goes back to probing after a lost connection, because the appends in flight are gone. A member that needs a
+    /// snapshot still needs it, and may resume its download.
     /// </summary>
     public void ProbeAgain()
     {

@@ -1,13 +1,14 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// P5 on the leader: bytes appended in this term and not committed, and bytes committed and not applied here, each at
-/// most the limit. Beyond either, proposals are refused (NotApplied, Overloaded). One entry larger than the limit may
-/// go when nothing else is out.
-/// </summary>
+/// <summary>Limits how much the leader appends ahead of the commit and of its own applier (rule P5).</summary>
+/// <remarks>
+/// It counts the bytes that were appended in this term and are not committed, and those that are committed and not
+/// applied here. If either exceeds the limit, proposals are refused as <c>Overloaded</c>. A single entry above the
+/// limit is admitted when nothing else is uncommitted.
+/// </remarks>
 internal sealed class ProposalBudget(long limit)
 {
-    /// <summary>An entry without a body costs memory too.</summary>
+    /// <summary>The bytes that each entry counts beside its body, because even an empty entry takes memory.</summary>
     private const long EntryOverhead = 64;
 
     private readonly Queue<(long Index, long Bytes)> uncommitted = new();
@@ -17,8 +18,9 @@ internal sealed class ProposalBudget(long limit)
 
     public static long CostOf(int bodyLength) => bodyLength + EntryOverhead;
 
-    /// <param name="cost">Cost of the entry.</param>
-    /// <param name="sofar">Cost of entries admitted in this step and not yet added.</param>
+    /// <summary>Returns whether another entry may be appended now.</summary>
+    /// <param name="cost">The entry's cost in bytes, from <see cref="CostOf"/>.</param>
+    /// <param name="sofar">The cost of the entries that were admitted in this step and are not added yet.</param>
     public bool Admits(long cost, long sofar)
     {
         long held = uncommittedBytes + sofar;

@@ -3,18 +3,28 @@ using System.Numerics;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Whether the leader still hears a CommitQuorum (check-quorum, E2), whether it does so steadily (E8), and which
-/// confirmation rounds that quorum has responded to.
+/// Watches whether the leader still hears a quorum, and which rounds of heartbeats that quorum has confirmed.
 /// </summary>
+/// <remarks>
+/// A leader that hears no quorum may have been replaced without knowing it, so it must step down. Raft calls this
+/// check-quorum (rule E2). The class also notices a quorum that keeps responding late, in which case another member may
+/// be a better leader (rule E8).
+/// </remarks>
 internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, Replicator replicator)
 {
-    /// <summary>A leader that steps down causes an election by itself. So it gives the suspects two more heartbeats.</summary>
+    /// <summary>
+    /// The number of heartbeats for which the leader still counts on a suspected member. It waits that long because
+    /// stepping down causes an election.
+    /// </summary>
     private const int GraceHeartbeats = 2;
 
     private const uint LastTwentyHeartbeats = (1 << 20) - 1;
 
-    /// <summary>A busy machine holds a response up by tens of ms, however short the heartbeat interval is.</summary>
-    private const long LeastStall = 50_000_000;
+    /// <summary>
+    /// The min delay at which a response counts as overdue, in ns. A busy machine delays responses by tens of ms,
+    /// however short the heartbeat interval is.
+    /// </summary>
+    private const long MinStall = 50_000_000;
 
     private const long Minute = 60_000_000_000;
 
@@ -22,26 +32,34 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
     private long resignedAt;
     private int resignations;
 
-    /// <summary>A bit for each heartbeat at which the quorum was overdue, the newest lowest.</summary>
+    /// <summary>
+    /// Has one bit for each of the last twenty heartbeats, which is set if the quorum was overdue. The lowest bit is
+    /// the newest.
+    /// </summary>
     private uint stalls;
 
-    /// <summary>When <see cref="IsLost"/> may become true.</summary>
+    /// <summary>The earliest time at which <see cref="IsLost"/> may return true.</summary>
     public long Deadline { get; private set; }
 
-    /// <summary>The quorum was overdue at a quarter of the last twenty heartbeats, in several stalls. One stall may be a pause.</summary>
+    /// <summary>
+    /// True if the quorum was overdue at five or more of the last twenty heartbeats, in separate stalls. A single stall
+    /// does not count, because it may have been a pause.
+    /// </summary>
     public bool IsUnsteady =>
         BitOperations.PopCount(stalls) >= 5 && BitOperations.PopCount(stalls & ~(stalls << 1)) > 1;
 
-    /// <summary>The election was the first contact.</summary>
+    /// <summary>Starts a term of this leader. The election counts as its first contact with a quorum.</summary>
     public void Begin()
     {
         rounds.Begin(state.Now);
         Heard(state.Now);
-        (Deadline, stalls) = (state.Now + state.ElectionTimeout + 1, 0);
+        Deadline = state.Now + state.ElectionTimeout + 1;
+        stalls = 0;
     }
 
     /// <summary>
-    /// A single voter needs no other voter's response: each wake-up of the loop is a confirmed round (T5).
+    /// Counts the current step as a confirmed round. That is for a sole voter, which needs no response from others
+    /// (rule T5).
     /// </summary>
     public void ConfirmAlone()
     {
@@ -49,7 +67,9 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
         Heard(state.Now);
     }
 
-    /// <summary>True: a round was confirmed that was not before.</summary>
+    /// <summary>
+    /// Checks which round a quorum has responded to, and returns whether a further round is now confirmed.
+    /// </summary>
     public bool Confirm()
     {
         if (!rounds.Confirm(replicator.RoundReached()))
@@ -62,29 +82,40 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
         return true;
     }
 
-    /// <summary>At each heartbeat. If the leader itself is late, the quorum is not to blame.</summary>
+    /// <summary>
+    /// Records whether the quorum is overdue at the heartbeat that was due at <paramref name="dueAt"/>. If the leader
+    /// itself is late, the quorum does not count as overdue.
+    /// </summary>
     public void Sample(long dueAt)
     {
         long interval = state.Options.HeartbeatNanoseconds;
         bool isOverdue =
             state.Now - dueAt < interval / 4
-            && state.Now - replicator.HeardReached() > interval + Math.Max(interval / 2, LeastStall);
+            && state.Now - replicator.HeardReached() > interval + Math.Max(interval / 2, MinStall);
         stalls = ((stalls << 1) | (isOverdue ? 1u : 0)) & LastTwentyHeartbeats;
     }
 
     /// <summary>
-    /// False: this member has given up leadership for its links too often. If each leader finds its links worse than its
-    /// successor's, another one does not help. From the third time on the wait doubles, from a minute to an hour.
+    /// Returns whether this member may give up leadership now because of its links, and counts that if so.
     /// </summary>
+    /// <remarks>
+    /// If each leader finds its links worse than its successor's, another change does not help. So from the third time
+    /// on the member must wait, and the wait doubles from a minute to about an hour.
+    /// </remarks>
     public bool TryResign()
     {
-        resignations = state.Now - resignedAt > 120 * Minute ? 0 : resignations;
+        if (state.Now - resignedAt > 120 * Minute)
+        {
+            resignations = 0;
+        }
+
         if (resignations >= 2 && state.Now - resignedAt < Minute << Math.Min(resignations - 2, 6))
         {
             return false;
         }
 
-        (resignedAt, resignations) = (state.Now, resignations + 1);
+        resignedAt = state.Now;
+        resignations++;
         return true;
     }
 
@@ -94,7 +125,10 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
         Deadline = Math.Min(Deadline, TrustedUntil(member));
     }
 
-    /// <summary>No CommitQuorum is left that this leader trusts, so it may be deposed without knowing it.</summary>
+    /// <summary>
+    /// Returns whether the members that this leader still counts on are no quorum any more. It may then have been
+    /// replaced without knowing it.
+    /// </summary>
     public bool IsLost()
     {
         if (state.Now < Deadline)
@@ -110,7 +144,10 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
             Progress member = replicator.Members[i];
             until[i] = member.Id == state.Self ? state.Now + state.ElectionTimeout : TrustedUntil(member);
             bool isLost = until[i] <= state.Now && state.Quorum.IsVoter(i);
-            suspect = isLost && member.LastHeard > (suspect?.LastHeard ?? long.MinValue) ? member : suspect;
+            if (isLost && member.LastHeard > (suspect?.LastHeard ?? long.MinValue))
+            {
+                suspect = member;
+            }
         }
 
         Deadline = state.Quorum.Reached(until);
@@ -122,6 +159,10 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
         return state.Now >= Deadline;
     }
 
+    /// <summary>
+    /// Returns the time until which the leader counts on a silent member. That is one election timeout after its last
+    /// message, or sooner if it is suspected.
+    /// </summary>
     private long TrustedUntil(Progress member)
     {
         long limit = member.LastHeard + state.ElectionTimeout + 1;

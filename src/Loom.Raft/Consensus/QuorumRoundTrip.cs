@@ -2,13 +2,16 @@ using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>The round trip from this member to a quorum that survives its leader.</summary>
+/// <summary>Estimates how quickly this member could reach a quorum if its leader died.</summary>
 internal static class QuorumRoundTrip
 {
-    /// <summary>This member has no measured link to such a quorum.</summary>
+    /// <summary>The result if this member has no measured links to such a quorum.</summary>
     public const long Unknown = long.MaxValue;
 
-    /// <summary>In ns. A datacenter dies as a whole, so the leader's own counts only where no quorum is left without it.</summary>
+    /// <summary>
+    /// Returns the round trip to the nearest quorum without the leader, in ns, or <see cref="Unknown"/>. The leader's
+    /// datacenter may die with it, so its other members count only if there is no quorum without them.
+    /// </summary>
     public static long Of(CoreState state)
     {
         string? datacenter = state.Quorum.Configuration.Find(state.Leader)?.Datacenter;
@@ -19,6 +22,8 @@ internal static class QuorumRoundTrip
     private static long Without(CoreState state, string? datacenter)
     {
         CommitQuorum quorum = state.Quorum;
+
+        // The quorum finds the largest value that its members reach. We want the smallest, so the times are negated.
         Span<long> nearness = stackalloc long[quorum.Count];
         for (int i = 0; i < nearness.Length; i++)
         {
@@ -27,10 +32,14 @@ internal static class QuorumRoundTrip
                 !quorum.IsVoter(i)
                 || id == state.Leader
                 || (datacenter is not null && quorum.Configuration.Find(id)?.Datacenter == datacenter);
-            nearness[i] =
-                id == state.Self ? 0
-                : isLost ? -Unknown
-                : -state.Options.RoundTripTo(id);
+            if (id == state.Self)
+            {
+                nearness[i] = 0;
+            }
+            else
+            {
+                nearness[i] = isLost ? -Unknown : -state.Options.RoundTripTo(id);
+            }
         }
 
         return -Math.Max(quorum.Reached(nearness), -Unknown);

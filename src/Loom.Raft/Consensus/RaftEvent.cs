@@ -3,12 +3,15 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// What can happen to a RaftCore. Time is the argument of Step, never an event of its own (T1): <see cref="Wake"/> only
-/// says "look at the clock".
+/// Something that has happened to a <see cref="RaftCore"/>. No event carries the time, because each step gets it as an
+/// argument (rule T1).
 /// </summary>
 internal abstract record RaftEvent;
 
-/// <summary>The time of <see cref="Output.NextDeadline"/> has come (or any wake-up of the loop).</summary>
+/// <summary>
+/// Asks the core to check its timers, because <see cref="Output.NextDeadline"/> has come or the loop has woken for
+/// another reason.
+/// </summary>
 internal sealed record Wake : RaftEvent
 {
     public static readonly Wake Instance = new();
@@ -18,62 +21,69 @@ internal sealed record Wake : RaftEvent
 internal sealed record MessageReceived(Message Message) : RaftEvent;
 
 /// <summary>
-/// A chunk of a frame too large for one write arrived from the peer: it is alive, though no whole message is here yet
-/// (P5).
+/// A chunk of a large message has arrived from a peer. So the peer is alive, although no whole message is here yet
+/// (rule P5).
 /// </summary>
 internal sealed record Heard(MemberId Peer) : RaftEvent;
 
-/// <summary>The log's <see cref="IRaftLog.DurableIndex"/> moved.</summary>
+/// <summary>The log has finished a flush, so <see cref="IRaftLog.DurableIndex"/> may have moved.</summary>
 internal sealed record LogFlushed : RaftEvent
 {
     public static readonly LogFlushed Instance = new();
 }
 
-/// <summary>This replica applied up to an index (flow control of committed-unapplied, P5).</summary>
+/// <summary>
+/// This replica has applied the log up to an index, which gives a leader room for more proposals (rule P5).
+/// </summary>
 internal sealed record Applied(long Index) : RaftEvent;
 
 /// <summary>
-/// Append these bodies here if this member leads; the response is one <see cref="ProposalResponse"/> per item in
-/// <see cref="Output.Proposals"/>.
+/// Asks the core to append these proposals, if this member leads. <see cref="Output.Proposals"/> gets one
+/// <see cref="ProposalResponse"/> for each.
 /// </summary>
 internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent
 {
-    /// <summary>The other members that have forwarded some of the items, and wait for them (E9).</summary>
+    /// <summary>The other members that have forwarded some of the items, and wait for them (rule E9).</summary>
     public IReadOnlyList<MemberId> Senders { get; init; } = [];
 }
 
-/// <summary>One body to append. <paramref name="Tag"/> comes back in the response.</summary>
+/// <summary>
+/// The kind and the body of one proposed entry. The response to it repeats the <paramref name="Tag"/>.
+/// </summary>
 internal readonly record struct ProposalItem(ulong Tag, EntryKind Kind, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// Ask for a linearizable read index; the response carries the id in <see cref="Output.Reads"/>. Works on every role
-/// (R1).
+/// Asks for the index that a linearizable read must wait for, in any role (rule R1). The response comes with the same
+/// id in <see cref="Output.Reads"/>, in this step or a later one.
 /// </summary>
 internal sealed record ReadIndexRequested(ulong RequestId) : RaftEvent;
 
-/// <summary>From now on this member wants a read lease, or wants none (G2). Works on every role.</summary>
+/// <summary>Tells the core whether this member wants a read lease from now on, in any role (rule G2).</summary>
 internal sealed record ReadLeaseWanted(bool IsWanted) : RaftEvent;
 
-/// <summary>Hand leadership to a named voter (E6). Ignored elsewhere than on the leader.</summary>
+/// <summary>Asks the leader to transfer its leadership to a voter (rule E6). Any other member ignores it.</summary>
 internal sealed record TransferLeadership(MemberId Target) : RaftEvent;
 
 /// <summary>
-/// Change the configuration (E4). Refused (false in <see cref="Output.ConfigurationAccepted"/>) unless this member
-/// leads, an own-term entry committed and no other change is under way. A change of voters goes through a joint
-/// configuration. The leader leaves that by itself, or hands over to a voter that does.
+/// Asks the leader to change the configuration (rule E4). <see cref="Output.ConfigurationAccepted"/> is false unless
+/// this member leads, has committed an entry of its own term, and has no other change under way.
 /// </summary>
+/// <remarks>
+/// A change of the voters goes through a joint configuration. The leader leaves that by itself, or transfers leadership
+/// to a voter that does.
+/// </remarks>
 internal sealed record ProposeConfiguration(Configuration Configuration) : RaftEvent;
 
 /// <summary>
-/// A whole snapshot of the state is here, to take the place of the log up to its index (S3). Refused (false in
-/// <see cref="Output.SnapshotAccepted"/>) when the log's base is there already, and by a leader whose commit index is
-/// below it.
+/// A complete snapshot has arrived, and is to replace the log up to its index (rule S3).
+/// <see cref="Output.SnapshotAccepted"/> is false if the log already starts there or later, or if this member leads and
+/// has not committed that far.
 /// </summary>
-/// <param name="Index">Index of the last entry in it.</param>
-/// <param name="Term">Term of that entry.</param>
-/// <param name="Configuration">The configuration in force there (E4).</param>
-/// <param name="ClusterTime">Cluster time of that entry (T5).</param>
-/// <param name="SourceTerm">Term of the member that captured it, at the capture: everything in it was committed in this
+/// <param name="Index">The index of the snapshot's last entry.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Configuration">The configuration in force at that entry (rule E4).</param>
+/// <param name="ClusterTime">The cluster time in that entry (rule T5).</param>
+/// <param name="SourceTerm">The term in which its source captured the snapshot. All its entries were committed in this
 /// term or an earlier one.</param>
 internal sealed record InstallSnapshot(
     long Index,
@@ -83,16 +93,21 @@ internal sealed record InstallSnapshot(
     long SourceTerm
 ) : RaftEvent;
 
-/// <summary>Append an empty entry here if this member leads. Ignored elsewhere than on the leader.</summary>
+/// <summary>Asks the leader to append an empty entry. Any other member ignores it.</summary>
 internal sealed record AppendNoOp : RaftEvent
 {
     public static readonly AppendNoOp Instance = new();
 }
 
-/// <summary>Entries up to an index, applied and in a durable checkpoint, leave the log (L9).</summary>
+/// <summary>
+/// Asks the core to drop the entries up to an index, which are applied and contained in a durable checkpoint (rule L9).
+/// </summary>
 internal sealed record TruncateLog(long Index) : RaftEvent;
 
-/// <summary>The failure detector suspects a peer, until its next message (E2). It may be wrong: no safety rests on it.</summary>
-/// <param name="Peer">The suspect.</param>
-/// <param name="IsDisconnected">The reason is that the connection has ended, and not a silence.</param>
+/// <summary>
+/// The failure detector suspects that a peer is dead, until that peer's next message (rule E2). It may be wrong, and no
+/// safety rests on it.
+/// </summary>
+/// <param name="Peer">The suspected peer.</param>
+/// <param name="IsDisconnected">True if the peer's connection has ended, and false if the peer is only silent.</param>
 internal sealed record PeerSuspected(MemberId Peer, bool IsDisconnected = false) : RaftEvent;

@@ -1,20 +1,22 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// R1 on the leader: read requests in order of arrival, each with the index it must see and the first round that was
-/// sent after it arrived.
-/// All requests of a moment share a round. Bounded: beyond the limit a request is refused, and its replica asks again.
+/// Holds the requests for a read index that wait on the leader, in the order of their arrival (rule R1).
 /// </summary>
+/// <remarks>
+/// Each request has the index that its read must see, and the first round that is sent after its arrival. Requests that
+/// arrive together share that round. If the queue is full, a request is refused, and its replica asks again.
+/// </remarks>
 internal sealed class ReadIndexQueue
 {
-    private const int Limit = 4096;
+    private const int MaxRequests = 4096;
 
     private readonly Queue<PendingRead> requests = new();
     private long newestRound;
 
-    public bool IsFull => requests.Count >= Limit;
+    public bool IsFull => requests.Count >= MaxRequests;
 
-    /// <summary>True if some request waits for a round that was not sent yet.</summary>
+    /// <summary>Returns whether some request waits for a later round than this one.</summary>
     public bool NeedsRoundAfter(long sentRound) => requests.Count > 0 && newestRound > sentRound;
 
     public void Add(in PendingRead request)
@@ -35,9 +37,14 @@ internal sealed class ReadIndexQueue
         return false;
     }
 
-    /// <summary>Takes the oldest request, confirmed or not: to refuse it at the end of leadership.</summary>
+    /// <summary>
+    /// Takes the oldest request whether it is confirmed or not, so that it can be refused when leadership ends.
+    /// </summary>
     public bool TryTake(out PendingRead request) => requests.TryDequeue(out request);
 }
 
-/// <summary>One request: who asked, under which name, what it must see, and which round must be confirmed.</summary>
+/// <summary>
+/// A request for a read index that waits on the leader. It is answered with <paramref name="Index"/> once that is
+/// committed and <paramref name="Round"/> is confirmed.
+/// </summary>
 internal readonly record struct PendingRead(MemberId From, ulong Incarnation, ulong RequestId, long Index, long Round);

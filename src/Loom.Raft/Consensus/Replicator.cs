@@ -5,8 +5,13 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// The leader's sending side: progress of every member by position, appends, heartbeats and commit notices.
+/// Sends the leader's log, heartbeats and commit index to the other members, and works out what a quorum of them has
+/// reached.
 /// </summary>
+/// <remarks>
+/// It keeps one <see cref="Progress"/> for each member, by position in the configuration, and sends each member what it
+/// lacks at that member's own pace. So a slow member delays no other.
+/// </remarks>
 internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Counters counters, LeaderPromises promises)
 {
     private Progress[] members = [];
@@ -23,7 +28,10 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return position < 0 || position >= members.Length ? null : members[position];
     }
 
-    /// <summary>A new term. The leader knows only where the logs of its voters end, so its first round trip can commit.</summary>
+    /// <summary>
+    /// Starts a term of this leader, and forgets all earlier progress. The votes say where the voters' logs end, so a
+    /// voter whose log agrees needs no probe, and the first round trip can commit.
+    /// </summary>
     public void Begin(IReadOnlyList<VoteResponse> votes)
     {
         members = [];
@@ -37,7 +45,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         }
     }
 
-    /// <summary>The configuration in force changed: who stays keeps its progress.</summary>
+    /// <summary>Adapts the list of members to a new configuration. A member that stays keeps its progress.</summary>
     public void Reconfigure()
     {
         CommitQuorum quorum = state.Quorum;
@@ -59,7 +67,10 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         }
     }
 
-    /// <summary>What a CommitQuorum holds flushed. The leader's own log counts as far as it is flushed (L8).</summary>
+    /// <summary>
+    /// Returns the highest index that a quorum has flushed. The leader's own log counts only as far as it is flushed
+    /// too (rule L8).
+    /// </summary>
     public long MatchReached()
     {
         for (int i = 0; i < members.Length; i++)
@@ -75,7 +86,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return state.Quorum.Reached(values);
     }
 
-    /// <summary>The newest round that a CommitQuorum responded to.</summary>
+    /// <summary>Returns the newest round of heartbeats that a quorum has responded to.</summary>
     public long RoundReached()
     {
         for (int i = 0; i < members.Length; i++)
@@ -91,7 +102,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return state.Quorum.Reached(values);
     }
 
-    /// <summary>This leader and that member alone are a CommitQuorum.</summary>
+    /// <summary>Returns whether this leader and one other member are a quorum by themselves.</summary>
     public bool IsQuorumWith(MemberId other)
     {
         for (int i = 0; i < members.Length; i++)
@@ -102,7 +113,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return state.Quorum.Reached(values) > 0;
     }
 
-    /// <summary>Since when a CommitQuorum has been heard.</summary>
+    /// <summary>Returns the latest time since which the leader has heard every member of some quorum.</summary>
     public long HeardReached()
     {
         for (int i = 0; i < members.Length; i++)
@@ -118,7 +129,9 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return state.Quorum.Reached(values);
     }
 
-    /// <summary>Sends every member what it lacks, as far as its window allows (P5).</summary>
+    /// <summary>
+    /// Sends every member the entries that it lacks, as far as its limit of appends in flight allows (rule P5).
+    /// </summary>
     public void SendAppends()
     {
         for (int i = 0; i < members.Length; i++)
@@ -147,25 +160,26 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         }
     }
 
-    /// <summary>
-    /// A member that loses its vote gets the configuration that takes it only when that is committed (E4). Otherwise it
-    /// could be the only one that holds it: too far ahead to vote for the others, and without a vote of its own.
-    /// </summary>
+    /// <summary>Returns the last index that may be sent to a member now.</summary>
+    /// <remarks>
+    /// A member that loses its vote gets that configuration only once it is committed (rule E4). Otherwise it could be
+    /// the only one that has it, and would then be too far ahead to vote for the others, and have no vote of its own.
+    /// </remarks>
     private long EndFor(Progress to)
     {
         ConfigurationHistory history = state.Configurations;
-        return
+        bool isLosingVote =
             history.Index > state.Commit
             && history.All.Count > 1
             && !state.Quorum.IsVoter(state.Quorum.PositionOf(to.Id))
             && history.All[^2].Configuration is { } before
-            && (before.Find(to.Id)?.Role == MemberRole.Voter || before.OutgoingVoters.Contains(to.Id))
-            ? history.Index - 1
-            : state.Log.LastIndex;
+            && (before.Find(to.Id)?.Role == MemberRole.Voter || before.OutgoingVoters.Contains(to.Id));
+        return isLosingVote ? history.Index - 1 : state.Log.LastIndex;
     }
 
     /// <summary>
-    /// An append without entries: asks whether everything sent so far arrived. Refused, it leads back to probing.
+    /// Sends an append without entries, to learn whether all earlier ones have arrived. If the member refuses it, the
+    /// leader probes again.
     /// </summary>
     public void SendEmptyAppend(Progress to)
     {
@@ -176,8 +190,8 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     }
 
     /// <summary>
-    /// The member just said that it lives: tells it, at most once in half a heartbeat, what snapshot it needs (S4).
-    /// From then on this log is kept for it.
+    /// Tells a member that needs a snapshot which index that must reach, at most twice in a heartbeat interval (rule
+    /// S4). From then on the leader keeps its log for the member, so call it only when the member has just responded.
     /// </summary>
     public void AskSnapshot(Progress to)
     {
@@ -200,7 +214,10 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         );
     }
 
-    /// <summary>For each member with a snapshot, the index from which it needs this log, while its time lasts (S4).</summary>
+    /// <summary>
+    /// For each member that downloads a snapshot or catches up after one, the index from which it needs the leader's
+    /// log. A member drops out when its time for that is over (rule S4).
+    /// </summary>
     public IEnumerable<long> Pins =>
         members
             .Where(member =>
@@ -208,8 +225,9 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
             )
             .Select(member => member.PinnedIndex);
 
-    /// <summary>Starts a confirmation round.</summary>
-    /// <param name="successors">Of a periodic heartbeat, which goes to all. Null: reads wait, and it goes to the voters alone.</param>
+    /// <summary>Sends a new round of heartbeats, whose responses confirm that this member still leads.</summary>
+    /// <param name="successors">The order of successors for a periodic heartbeat, which goes to all members. It is null
+    /// for a round that reads wait for, which goes only to the voters.</param>
     public void StartRound(Successors? successors)
     {
         long round = rounds.Start(state.Now);
@@ -224,8 +242,8 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     }
 
     /// <summary>
-    /// The commit index moved in this step. A member that got no append with the new index is told now, not at the next
-    /// heartbeat (decision 0004).
+    /// Sends the new commit index to each member that has not got it with an append. Callers there wait for it, so it
+    /// must not wait for the next heartbeat (decision 0004).
     /// </summary>
     public void SendCommitNotices()
     {
@@ -238,7 +256,10 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         }
     }
 
-    /// <summary>Windows that did not move since the last heartbeat may have lost an append: ask.</summary>
+    /// <summary>
+    /// Sends an empty append to each member that has acknowledged none of its appends in flight since the last
+    /// heartbeat, because one may have been lost.
+    /// </summary>
     public void CheckStalled()
     {
         for (int i = 0; i < members.Length; i++)
@@ -259,7 +280,8 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     }
 
     /// <summary>
-    /// A member whose next entry is below the base needs a snapshot; until one comes it gets heartbeats only.
+    /// Returns whether the log still has the entries that a member needs next. If not, it marks the member as needing a
+    /// snapshot, and the member gets no appends until it has one.
     /// </summary>
     private bool CanReach(Progress to)
     {

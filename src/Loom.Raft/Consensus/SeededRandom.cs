@@ -1,7 +1,8 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// SplitMix64: what is random below the facade comes from a seeded one of these, the same in every runtime (T3).
+/// A SplitMix64 random generator, which returns the same numbers for the same seed on every runtime. All randomness in
+/// the replica comes from one of these, so that the simulator can replay a run (rule T3).
 /// </summary>
 internal sealed class SeededRandom(ulong seed)
 {
@@ -16,6 +17,8 @@ internal sealed class SeededRandom(ulong seed)
         return z ^ (z >> 31);
     }
 
-    /// <summary>Uniform in [0, bound).</summary>
+    /// <summary>
+    /// Returns a uniformly distributed number that is at least 0 and less than <paramref name="bound"/>.
+    /// </summary>
     public long Below(long bound) => (long)Math.BigMul(Next(), (ulong)bound, out _);
 }

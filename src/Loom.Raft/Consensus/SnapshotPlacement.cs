@@ -1,9 +1,12 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>S3: a snapshot takes its place in the log, which begins anew behind it.</summary>
+/// <summary>
+/// Makes the log start after a received snapshot, and adapts the term, the role, the configuration and the commit index
+/// to it (rule S3).
+/// </summary>
 internal sealed class SnapshotPlacement(CoreState state, RoleChanges roles, Follower follower)
 {
-    /// <summary>False: the snapshot is not needed here.</summary>
+    /// <summary>Records a snapshot in the log. Returns false if the snapshot is not needed here.</summary>
     public bool Place(InstallSnapshot snapshot)
     {
         EnterTermOf(snapshot);
@@ -15,7 +18,7 @@ internal sealed class SnapshotPlacement(CoreState state, RoleChanges roles, Foll
 
         if (beyond && state.Role != RaftRole.Follower)
         {
-            // Its campaign spoke of another log, and perhaps of other voters.
+            // Give up the campaign, because it was started with another log, and perhaps with other voters.
             roles.BecomeFollower(state.Term, MemberId.None);
         }
 
@@ -28,11 +31,12 @@ internal sealed class SnapshotPlacement(CoreState state, RoleChanges roles, Foll
         return true;
     }
 
-    /// <summary>
-    /// What is in the snapshot was committed by leaders up to its source's term. A member of an older term might still
-    /// follow a leader that never heard of it: that one's entries would contradict the snapshot, and a match at its
-    /// index would be a false one.
-    /// </summary>
+    /// <summary>Enters the term of the snapshot's source, if that is later than this member's.</summary>
+    /// <remarks>
+    /// The snapshot's entries were committed by leaders up to that term. In an older term, this member might still
+    /// follow a leader that never heard of them. That leader's entries would contradict the snapshot, and to
+    /// acknowledge the snapshot's index to it would be false.
+    /// </remarks>
     private void EnterTermOf(InstallSnapshot snapshot)
     {
         if (snapshot.SourceTerm > state.Term)
@@ -41,7 +45,10 @@ internal sealed class SnapshotPlacement(CoreState state, RoleChanges roles, Foll
         }
     }
 
-    /// <summary>What is in the snapshot is committed. Entries behind it stay if the log holds its last one.</summary>
+    /// <summary>
+    /// Replaces the log up to the snapshot's index, and commits up to there. Later entries stay only if the log has the
+    /// snapshot's last entry.
+    /// </summary>
     private void BeginLogAt(InstallSnapshot snapshot)
     {
         bool held = state.Log.Holds(snapshot.Index, snapshot.Term);

@@ -2,28 +2,41 @@ using Loom.Platform;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// How far this member believes its failure detector (E2). A suspected member that speaks again has shown a false alarm.
-/// So the cluster comes to rest even under a detector that is always wrong.
-/// </summary>
+/// <summary>Learns from false alarms how far this member can believe its failure detector (rule E2).</summary>
+/// <remarks>
+/// If a suspected member speaks again, the suspicion was a false alarm, and this member tolerates longer silences for a
+/// while. So the cluster keeps a leader in the end, even with a detector that is always wrong.
+/// </remarks>
 internal sealed class Suspicions(CoreState state)
 {
     private readonly FalseAlarms alarms = new();
     private MemberId suspect;
     private long silentSince;
 
-    /// <summary>The silence of its leader after which this member would act now.</summary>
+    /// <summary>The silence of its leader after which this member would now start an election, in ns.</summary>
     public long Timeout => Math.Min(Math.Max(state.Inputs.MeasuredTimeout, MinSilence), state.ElectionTimeout);
 
-    /// <summary>The member acts on no shorter silence.</summary>
+    /// <summary>The shortest silence on which this member acts, given its recent false alarms, in ns.</summary>
     public long MinSilence => alarms.MinSilence(state.Now);
 
-    /// <summary>The silence of the newest suspect, if that has spoken again; else 0.</summary>
+    /// <summary>
+    /// How long the newest suspect had been silent when it spoke again, in ns, or 0 if it has not spoken again.
+    /// </summary>
     public long FalseSilence { get; private set; }
 
-    public void Raise(MemberId member, long heardAt) => (suspect, silentSince, FalseSilence) = (member, heardAt, 0);
+    /// <summary>
+    /// Notes that this member acts on a suspicion of another member, which it last heard at <paramref name="heardAt"/>.
+    /// </summary>
+    public void Raise(MemberId member, long heardAt)
+    {
+        suspect = member;
+        silentSince = heardAt;
+        FalseSilence = 0;
+    }
 
-    /// <summary>Any message, of any term.</summary>
+    /// <summary>
+    /// Notes a message from a member, of any term. If that member is the suspect, the suspicion was a false alarm.
+    /// </summary>
     public void Heard(MemberId member)
     {
         if (member == suspect)
@@ -33,14 +46,16 @@ internal sealed class Suspicions(CoreState state)
     }
 
     /// <summary>
-    /// The suspect was only silent for so long. A deposed leader speaks to its successor alone, which passes that on. No
-    /// timeout could have outlasted a silence above E, so such a one teaches nothing.
+    /// Records that the suspect was alive, and only silent for this many ns. A deposed leader speaks only to its
+    /// successor, which passes the length of the silence on to the others.
     /// </summary>
+    /// <remarks>A silence above the election timeout is ignored, because no timeout could have outlasted it.</remarks>
     public void Refute(long silence)
     {
         if (!suspect.IsNone && silence <= state.ElectionTimeout)
         {
-            alarms.Add(state.Now, FalseSilence = silence);
+            FalseSilence = silence;
+            alarms.Add(state.Now, silence);
         }
 
         suspect = MemberId.None;

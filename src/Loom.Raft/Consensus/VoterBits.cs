@@ -1,15 +1,19 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// A set of members as bits. Positions move when the members change, so bits mean nothing without their configuration.
+/// A set of members, with one bit for each position in a configuration. Positions move when the members change, so the
+/// bits mean nothing without that configuration.
 /// </summary>
-/// <param name="Among">Gives the positions, as <see cref="Quorums.CommitQuorum"/> does.</param>
-/// <param name="Bits">One for each member of the set.</param>
+/// <param name="Among">The configuration that defines the positions, in the same way as
+/// <see cref="Quorums.CommitQuorum"/>.</param>
+/// <param name="Bits">Has a bit set for each member of the set.</param>
 internal readonly record struct VoterBits(Configuration Among, ulong Bits)
 {
     public bool Contains(MemberId id) => Bits != 0 && (Bits & BitOf(id, Among)) != 0;
 
-    /// <summary>0: the configuration does not have this member.</summary>
+    /// <summary>
+    /// Returns the bit of a member in a configuration, or 0 if the configuration does not have that member.
+    /// </summary>
     public static ulong BitOf(MemberId id, Configuration among)
     {
         if (among.Find(id) is null && !among.OutgoingVoters.Contains(id))

@@ -4,15 +4,16 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// Puts a data directory that must not be used any more aside, as DIRECTORY.damaged-N, so that the operator can examine
-/// it. Only the newest is kept: a disk that goes on damaging directories would fill itself with them.
+/// Moves a data directory that must not be used any more to DIRECTORY.damaged-N, so that the operator can examine it.
+/// Only the newest one is kept, because a disk that keeps damaging directories would fill up with them.
 /// </summary>
 internal static class DamagedDirectory
 {
     /// <summary>
-    /// Renames the directory, durably, then deletes the one that was put aside before it. Returns the new name.
+    /// Renames the directory durably, and then deletes those that were set aside earlier. Returns the new path.
     /// </summary>
-    /// <exception cref="IOException">It cannot be renamed, as a mount point cannot.</exception>
+    /// <exception cref="IOException">The directory cannot be renamed, for example because it is a mount
+    /// point.</exception>
     public static string SetAside(string directory)
     {
         string full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
@@ -58,7 +59,7 @@ internal static class DamagedDirectory
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It only takes space; the next one that is put aside tries again.
+            // The old directory only wastes space. The next call of SetAside tries again.
         }
     }
 }

@@ -5,8 +5,8 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// Reads everything of a data directory that is Raft's, as an open would, and changes nothing. Goes on after a finding:
-/// the others are worth knowing, too.
+/// Verifies all of Raft's files in a data directory as a start would, but changes nothing. It continues after a fault,
+/// so that the report lists the other faults too.
 /// </summary>
 internal sealed class DirectoryInspector(IFileSystem files, string path)
 {
@@ -15,13 +15,14 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
 
     private string LogPath => $"{path}/raft";
 
-    /// <summary>Whether anything of a member is there.</summary>
+    /// <summary>Returns whether the directory holds an identity, a proposal, a record of a restore, or a log.</summary>
     public static bool IsDataDirectory(IFileSystem files, string path) =>
         files.FileExists($"{path}/{MemberIdentity.FileName}")
         || files.FileExists($"{path}/{ProposalFile.FileName}")
         || files.FileExists($"{path}/{RestoredFile.FileName}")
         || files.ListFiles($"{path}/raft").Count > 0;
 
+    /// <summary>Inspects the directory, and returns its contents and its faults.</summary>
     /// <exception cref="RaftException">CannotOpen: the directory has another format.</exception>
     public static RaftDirectoryReport Run(IFileSystem files, string path)
     {
@@ -42,7 +43,7 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
         Guard(() => ForgottenMark.RequireNone(files, path));
         if (identity is { IsFormed: false })
         {
-            // A log beside an identity that is not formed is one whose making was interrupted: the next start removes
+            // The identity is not formed, so a log here is one whose creation was interrupted. The next start removes
             // it.
             Guard(() => ReadProposal(identity));
             Guard(() => ReadRestored(identity));
@@ -79,7 +80,10 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
         };
     }
 
-    /// <summary>A start does without it, and only notices less.</summary>
+    /// <summary>
+    /// Reads what the member remembers of its peers. Damage to that file is reported but is not a fault, because a
+    /// start works without it and only detects fewer old copies.
+    /// </summary>
     private PeerMemory ReadPeers()
     {
         PeerMemory peers = PeerMemory.Read(files, path, out string? trouble);
@@ -124,7 +128,8 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
     }
 
     /// <summary>
-    /// Without an identity the log's own word is taken for whose it is: then what is left of it is known at least.
+    /// Reads the log. If the identity is lost, the log of any member is accepted, so that the report can at least say
+    /// what is left.
     /// </summary>
     private void ReadLog(MemberIdentity? identity)
     {

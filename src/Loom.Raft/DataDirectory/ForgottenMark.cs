@@ -4,11 +4,11 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// Written when a running member learns that its directory has forgotten what it promised (E1): the file
-/// DIRECTORY/forgotten. The next start does not take part with this directory any more.
+/// The file DIRECTORY/forgotten. A running member writes it when it learns that its directory is out of date, and so
+/// has lost votes or acknowledged entries. No later start takes part in the cluster with this directory (rule E1).
 /// <code>
-/// u32 magic "LMFG" | u16 version = 1 | u16 length of the text | u32 CRC-32C of all but itself | text, UTF-8: who
-/// noticed what
+/// u32 magic "LMFG" | u16 version = 1 | u16 length of the text | u32 CRC-32C of all but itself
+/// text, UTF-8: which member noticed what
 /// </code>
 /// </summary>
 internal static class ForgottenMark
@@ -19,7 +19,7 @@ internal static class ForgottenMark
     // "LMFG"
     private static readonly SmallFileFormat Format = new(0x47464D4C, version: 1);
 
-    /// <summary>Durable on return.</summary>
+    /// <summary>Writes the mark, with a text that says what was noticed. The mark is durable on return.</summary>
     public static void Write(IFileSystem files, string directory, string what)
     {
         byte[] text = Encoding.UTF8.GetBytes(what);
@@ -30,15 +30,15 @@ internal static class ForgottenMark
         }
         catch (NoSpaceException)
         {
-            // The name alone is the mark, and an empty file takes no block.
+            // The file's name alone is the mark, and an empty file needs no free block.
             using IFile empty = files.Open($"{directory}/{FileName}", create: true);
             empty.Flush();
             files.FlushDirectory(directory);
         }
     }
 
-    /// <summary>Refuses a directory that has the mark, whether the mark is intact or not.</summary>
-    /// <exception cref="CorruptionException">There is one.</exception>
+    /// <summary>Throws if the directory has the mark, whether the file is intact or not.</summary>
+    /// <exception cref="CorruptionException">The directory has the mark.</exception>
     public static void RequireNone(IFileSystem files, string directory)
     {
         if (SmallFile.Read(files, $"{directory}/{FileName}", SmallFileFormat.HeadBytes + MaxText) is not { } bytes)
@@ -56,7 +56,7 @@ internal static class ForgottenMark
         );
     }
 
-    /// <summary>What is wrong with a directory that has forgotten what it promised.</summary>
+    /// <summary>Returns the error for a directory that is out of date, with advice for the operator.</summary>
     public static CorruptionException OutOfDate(string path, string what) =>
         new(
             path,

@@ -1,9 +1,10 @@
 namespace Loom.Raft.DataDirectory;
 
-/// <summary>How a directory becomes a member of a cluster that has formed without it.</summary>
-/// <param name="Id">Under which id (E1).</param>
-/// <param name="ClusterId">Of which cluster.</param>
-/// <param name="ListHash">What all of that cluster say of the list it was formed with.</param>
-/// <param name="Origin">The backup that the cluster began from (<see cref="MemberIdentity.Origin"/>).</param>
-/// <param name="Base">What its log begins with, until it is sent what the log held since.</param>
+/// <summary>The values with which a directory joins a cluster that has formed without it.</summary>
+/// <param name="Id">The member id that the directory takes (rule E1).</param>
+/// <param name="ClusterId">The id of the cluster.</param>
+/// <param name="ListHash">The hash of the cluster's initial list of members, which all its members report.</param>
+/// <param name="Origin">Identifies the backup from which the cluster started
+/// (<see cref="MemberIdentity.Origin"/>).</param>
+/// <param name="Base">The configuration with which the new log starts, until the leader sends what came later.</param>
 internal sealed record JoinDecision(MemberId Id, ulong ClusterId, ulong ListHash, ulong Origin, Configuration Base);

@@ -8,25 +8,27 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// A member's data directory: locked for the life of the process, its identity read or drawn, its log opened once the
-/// cluster is formed (E1, N5).
+/// Owns a member's data directory. It locks the directory for the life of the process, reads or creates the member's
+/// identity, and opens the log once the cluster is formed (rules E1 and N5).
 /// <code>
-/// DIRECTORY/lock      flock
-/// DIRECTORY/cluster   who this member is (MemberIdentity)
-/// DIRECTORY/proposal  the initial configuration it has agreed to, until the cluster is formed (ProposalFile)
-/// DIRECTORY/restored  the backup that it was restored from, if it was (RestoredFile)
-/// DIRECTORY/starts    how often it was started since, and by which processes (StartCounter)
-/// DIRECTORY/peers     how often the others were (PeerMemory)
-/// DIRECTORY/forgotten what it holds is out of date (ForgottenMark)
-/// DIRECTORY/second-cluster  its cluster was formed beside another one (StopMark)
-/// DIRECTORY/lost-writes     it holds writes that its cluster has lost (StopMark)
-/// DIRECTORY/replaced        a restored cluster has taken the place of its own (StopMark)
-/// DIRECTORY/raft/     the log
+/// DIRECTORY/lock            the file that is locked
+/// DIRECTORY/cluster         who this member is (MemberIdentity)
+/// DIRECTORY/proposal        the initial configuration it has agreed to, until it is formed (ProposalFile)
+/// DIRECTORY/restored        the backup from which it was restored, if any (RestoredFile)
+/// DIRECTORY/starts          how often it was started, and by which processes (StartCounter)
+/// DIRECTORY/peers           how often the other members were started (PeerMemory)
+/// DIRECTORY/forgotten       a mark: this directory is out of date (ForgottenMark)
+/// DIRECTORY/second-cluster  a mark: its cluster was formed beside another one (StopMark)
+/// DIRECTORY/lost-writes     a mark: it holds writes that its cluster has lost (StopMark)
+/// DIRECTORY/replaced        a mark: a restored cluster has replaced its own (StopMark)
+/// DIRECTORY/raft/           the log
 /// </code>
-/// One that is damaged or out of date is not used: it only holds the lock, and stands in with an identity that is not
-/// on any disk yet, until the others have said that they can do without it (<see cref="SetAside"/>) or the member gives
-/// up.
 /// </summary>
+/// <remarks>
+/// A directory that is damaged or out of date is not used. This object then only holds the lock, and presents a new
+/// identity that is not on disk yet. That lasts until the other members have shown that they can do without the
+/// directory (<see cref="SetAside"/>), or until the member gives up.
+/// </remarks>
 internal sealed class MemberDirectory : IDisposable
 {
     private readonly IFileSystem files;
@@ -57,27 +59,37 @@ internal sealed class MemberDirectory : IDisposable
 
     public MemberIdentity Identity { get; private set; }
 
-    /// <summary>What this directory has agreed to and may have announced; null: nothing, or formed.</summary>
+    /// <summary>
+    /// The initial configuration that this directory has agreed to, and may have announced. It is null if there is none
+    /// yet, or the cluster is formed.
+    /// </summary>
     public Configuration? Proposal { get; private set; }
 
-    /// <summary>What this directory was restored from; null: nothing, or formed.</summary>
+    /// <summary>
+    /// The backup from which this directory was restored. It is null if there is none, or the cluster is formed.
+    /// </summary>
     public RestoredFile? Restored { get; private set; }
 
-    /// <summary>How often it was started, this time included; none until it is formed.</summary>
+    /// <summary>
+    /// How often this directory was started, including this start. Counting starts when the cluster is formed.
+    /// </summary>
     public StartCount Starts { get; private set; } = StartCount.None;
 
-    /// <summary>Random number of this life of the process; not zero.</summary>
+    /// <summary>A random number that identifies this process. It is never zero.</summary>
     public ulong Process { get; }
 
-    /// <summary>Why the directory must not be used; null: nothing is wrong with it.</summary>
+    /// <summary>The reason why the directory must not be used, or null if nothing is wrong with it.</summary>
     public CorruptionException? Damage { get; private set; }
 
-    /// <summary>The log was found damaged at this start, and its end is known: it may be repaired (L11).</summary>
+    /// <summary>
+    /// The damaged log and its error, if this start found damage that may be repairable because the log's end is known
+    /// (rule L11). It is null otherwise.
+    /// </summary>
     public (DamagedLog Log, CorruptionException Damage)? Repair { get; private set; }
 
     /// <summary>
-    /// The members as the proposal lists them, or as they were listed when it was restored, or null. Like a formed
-    /// directory, such a one ignores the flags (N5): it cannot take back what it has said.
+    /// The members as the proposal or the restore listed them, or null if there was neither. With such a list the
+    /// directory ignores the flags, as a formed one does, because it cannot take back what it has announced (rule N5).
     /// </summary>
     public Configuration? ProposedList => Proposal is null ? Restored?.List : InitialConfiguration.ListOf(Proposal);
 
@@ -86,14 +98,16 @@ internal sealed class MemberDirectory : IDisposable
     private string LogPath => $"{path}/raft";
 
     /// <summary>
-    /// False where the flags give this member no address: no other member can fill it, so damage there is refused.
+    /// True if the options list a member with a peer URL, so that other members could refill this one. If false, a
+    /// damaged directory fails the start.
     /// </summary>
     public bool MayRejoin => options.InitialCluster.Any(member => member.PeerUrls.Count > 0);
 
     /// <summary>
-    /// Locks it, and reads or draws the identity, flushed before it returns: it is what the first hello says.
+    /// Locks the directory, and reads its identity or creates one. A new identity is flushed before this returns,
+    /// because the first handshake announces it.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen or Corruption; the message says what to do.</exception>
+    /// <exception cref="RaftException">CannotOpen or Corruption. The message says what to do.</exception>
     public static MemberDirectory Open(
         IFileSystem files,
         RaftNodeOptions options,
@@ -119,9 +133,10 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
-    /// <summary>
-    /// Opens the log of a formed member. Null: it is damaged. Then <see cref="Repair"/> is set, or <see cref="Damage"/>.
-    /// </summary>
+    /// <summary>Opens the log of a member whose cluster is formed.</summary>
+    /// <returns>
+    /// The log, or null if it is damaged. Then either <see cref="Repair"/> or <see cref="Damage"/> is set.
+    /// </returns>
     public RecoveredLog? OpenLog()
     {
         LogIdentity whose = new(Identity.ClusterId, Identity.Id);
@@ -148,8 +163,10 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
-    /// <summary>Writes the repaired log, durably. <see cref="OpenLog"/> opens it then.</summary>
-    /// <exception cref="RaftException">CannotOpen: it cannot be written.</exception>
+    /// <summary>
+    /// Durably replaces the damaged log with the repaired one, which <see cref="OpenLog"/> can then open.
+    /// </summary>
+    /// <exception cref="RaftException">CannotOpen: the repaired log cannot be written.</exception>
     public void RewriteLog(DamagedLog repaired)
     {
         try
@@ -165,11 +182,14 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
-    /// <summary>Any thread. What the log here has of these entries.</summary>
+    /// <summary>
+    /// Returns those of the wanted entries that this member's log files hold. Any thread may call it.
+    /// </summary>
     public LogCopies FindEntries(WantedEntries wanted) => LogCopies.Find(files, LogPath, Identity.ClusterId, wanted);
 
     /// <summary>
-    /// What is in here must not be used, and the log is closed: from now on this directory only stands in (see above).
+    /// Stops using what is in the directory, and takes a new identity in memory only, with which the member can ask to
+    /// rejoin. The log must be closed.
     /// </summary>
     public void Suspect(CorruptionException damage)
     {
@@ -180,13 +200,19 @@ internal sealed class MemberDirectory : IDisposable
         Identity = NewIdentity();
     }
 
-    /// <summary>A running member has learned that it has forgotten something; durable on return.</summary>
+    /// <summary>
+    /// Durably marks the directory as out of date, after the running member has learned that it has lost votes or
+    /// entries.
+    /// </summary>
     public void MarkForgotten(string what) => ForgottenMark.Write(files, path, what);
 
     /// <inheritdoc cref="StopMark.Write"/>
     public RaftException Mark(StopMark mark, string what) => mark.Write(files, path, what);
 
-    /// <summary>Not formed: takes the token of the cluster that it joins, and the id that is made of it.</summary>
+    /// <summary>
+    /// Adopts the token of the cluster that this directory joins, and the member id that is derived from that token.
+    /// The directory must not be formed yet.
+    /// </summary>
     public void TakeToken(string token)
     {
         Identity = Identity with { Id = InitialConfiguration.IdOf(token, Identity.Name), Token = token };
@@ -197,18 +223,20 @@ internal sealed class MemberDirectory : IDisposable
     }
 
     /// <summary>
-    /// Puts the damaged directory aside and begins an empty one, with the identity that stood in for it. Returns where
-    /// the old one is.
+    /// Moves the damaged directory aside, and creates an empty one with the identity that <see cref="Suspect"/> has
+    /// chosen. Returns the new path of the damaged directory.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen: it cannot be renamed, or another process took the place.</exception>
+    /// <exception cref="RaftException">CannotOpen: the directory cannot be renamed, or another process has locked the
+    /// new one.</exception>
     public string SetAside()
     {
-        // The old lock goes with the old directory and is held until the new one is ours.
+        // The old lock moves with the old directory. Keep it until the new directory is locked.
         IDisposable old = hold;
         string aside;
         if (!NativeCalls.IsLinux && !NativeCalls.IsMacOS)
         {
-            // Windows renames no directory with an open file. So it also refuses if another process takes the lock now.
+            // Windows cannot rename a directory with an open file. For the same reason, the rename fails if another
+            // process takes the lock now.
             old.Dispose();
         }
         try
@@ -229,7 +257,10 @@ internal sealed class MemberDirectory : IDisposable
         return aside;
     }
 
-    /// <summary>Writes a proposal down, flushed before it returns: it is what the next hello says.</summary>
+    /// <summary>
+    /// Stores a proposal for the initial configuration. It is flushed before this returns, because the next handshake
+    /// announces it.
+    /// </summary>
     public void Propose(Configuration proposal)
     {
         ProposalFile.Write(files, path, Identity, proposal);
@@ -237,8 +268,8 @@ internal sealed class MemberDirectory : IDisposable
     }
 
     /// <summary>
-    /// The cluster is agreed: makes the log with the initial configuration as its base, and only then says in the
-    /// identity that this member is formed.
+    /// Forms the cluster once all voters have agreed. It first creates the log, with the initial configuration as its
+    /// base, and only then records in the identity that this member is formed.
     /// </summary>
     public RecoveredLog Form(Configuration initial) =>
         Begin(
@@ -252,8 +283,8 @@ internal sealed class MemberDirectory : IDisposable
         );
 
     /// <summary>
-    /// The cluster has formed without this directory: it becomes a member, or one that is yet to be taken in, in the
-    /// same two steps.
+    /// Joins a cluster that has formed without this directory, as a member or as one that has yet to be admitted. Like
+    /// <see cref="Form"/>, it first creates the log and then updates the identity.
     /// </summary>
     public RecoveredLog Join(JoinDecision decision) =>
         Begin(
@@ -268,21 +299,24 @@ internal sealed class MemberDirectory : IDisposable
             default
         );
 
-    /// <summary>What is remembered of the peers.</summary>
+    /// <summary>Reads what this member remembers of its peers.</summary>
     public PeerMemory ReadPeers(out string? trouble) => PeerMemory.Read(files, path, out trouble);
 
-    /// <summary>Any thread, one at a time. Durable on return.</summary>
+    /// <summary>
+    /// Durably replaces the file of the <see cref="PeerMemory"/>. Any one thread at a time may call it.
+    /// </summary>
     public void WritePeers(byte[] encoded) => SmallFile.Replace(files, path, PeerMemory.FileName, encoded);
 
     /// <summary>
-    /// A part of this process that could not be ended still writes here. The next one to open the directory must not
-    /// meet it, so the lock ends with the process.
+    /// Keeps the directory locked until the process ends. The caller uses it if a thread that could not be stopped may
+    /// still write here, because no other member may open the directory meanwhile.
     /// </summary>
     public void StayLocked()
     {
         staysLocked = true;
 
-        // Never freed: the garbage collector would close the lock's file once nothing refers to it.
+        // The handle is never freed. Otherwise the garbage collector would close the lock file once nothing refers to
+        // it.
         _ = GCHandle.Alloc(hold);
     }
 
@@ -368,7 +402,8 @@ internal sealed class MemberDirectory : IDisposable
 
     private static void RequireEmpty(IFileSystem files, string path)
     {
-        // A unit that was written for etcd names its directory. Clients would take an empty store for their data.
+        // A service unit that was written for etcd may name etcd's directory. Clients would then mistake an empty store
+        // for their data.
         if (files.FileExists($"{path}/member/snap/db"))
         {
             throw RaftException.CannotOpen(
@@ -376,8 +411,8 @@ internal sealed class MemberDirectory : IDisposable
             );
         }
 
-        // A log or a proposal without an identity: the file that says which member may vote with it is gone. So no
-        // member may vote with it (E1).
+        // There is a log or a proposal, but the file that says which member may vote with it is gone. So no member may
+        // (rule E1).
         if (files.ListFiles($"{path}/raft").Count > 0 || files.FileExists($"{path}/{ProposalFile.FileName}"))
         {
             throw new CorruptionException(
@@ -390,8 +425,9 @@ internal sealed class MemberDirectory : IDisposable
     }
 
     /// <summary>
-    /// A used directory ignores the flags (N5). But a flag that names another member or cluster shows that the
-    /// directory is the wrong one. A default value names no member and no cluster.
+    /// Throws if the options name another member or another cluster token than the identity does. A used directory
+    /// ignores the flags (rule N5), but such a difference shows that it is the wrong directory. An option that has its
+    /// default value is not compared.
     /// </summary>
     private static void RequireOurs(MemberIdentity identity, string path, RaftNodeOptions options)
     {
@@ -408,6 +444,6 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
-    /// <summary>Never zero.</summary>
+    /// <summary>Returns a random number that is never zero.</summary>
     private ulong Draw() => random.Next() | 1;
 }

@@ -3,22 +3,29 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// Who this data directory is (E1): the file DIRECTORY/cluster. Written once before the member first responds to a peer,
-/// and once more when its cluster is formed.
+/// The file DIRECTORY/cluster, which says which member of which cluster this directory is (rule E1). It is written
+/// before the member first responds to a peer, and again when its cluster is formed.
 /// <code>
-/// u32 magic "LMID" | u16 version = 3 | u16 length of all that follows the checksum | u32 CRC-32C of all but itself
-/// u64 member id | u64 incarnation | u64 cluster id (0: not formed) | u64 hash of the initial configuration (0: not
-/// formed) | str name | str token | u64 origin str = u16 length + UTF-8; all integers little-endian
+/// u32 magic "LMID" | u16 version = 3 | u16 length of all after the checksum | u32 CRC-32C of all but itself
+/// u64 member id | u64 incarnation | u64 cluster id | u64 hash of the initial configuration
+/// str name | str token | u64 origin
+/// (str is a u16 length and UTF-8; all integers are little-endian)
 /// </code>
-/// Its version is that of the whole directory: it is read first, and another one is refused before anything is written.
 /// </summary>
-/// <param name="Id">Never zero.</param>
-/// <param name="Incarnation">Random number drawn when the directory was made, pinned in the configuration.</param>
+/// <remarks>
+/// The version of this file is that of the whole directory. A start reads it first, and refuses another version before
+/// it writes anything.
+/// </remarks>
+/// <param name="Id">The member's id, which is never zero.</param>
+/// <param name="Incarnation">A random number that was drawn when the directory was created. The configuration records
+/// (pins) it, so that another directory cannot vote under this id.</param>
 /// <param name="Name">The member's name.</param>
-/// <param name="Token">Token of the cluster it belongs to.</param>
-/// <param name="ClusterId">Hash of the initial configuration and the token (N5); 0 until the cluster is formed.</param>
-/// <param name="ConfigurationHash">Hash of the initial configuration; 0 until the cluster is formed.</param>
-/// <param name="Origin">From which backup its cluster begins (<see cref="RestoredFile"/>); 0: from nothing.</param>
+/// <param name="Token">The token of the cluster to which the member belongs.</param>
+/// <param name="ClusterId">A hash of the initial configuration and the token, or 0 until the cluster is formed
+/// (rule N5).</param>
+/// <param name="ConfigurationHash">A hash of the initial configuration, or 0 until the cluster is formed.</param>
+/// <param name="Origin">Identifies the backup from which the cluster started (<see cref="RestoredFile"/>), or is 0 if
+/// it started empty.</param>
 internal sealed record MemberIdentity(
     MemberId Id,
     ulong Incarnation,
@@ -39,22 +46,25 @@ internal sealed record MemberIdentity(
     );
 
     /// <summary>
-    /// True once the initial configuration is agreed and its log made. Before that the member neither votes nor
-    /// campaigns (N5).
+    /// True once the initial configuration is agreed and the log is created. Before that, the member neither votes nor
+    /// campaigns (rule N5).
     /// </summary>
     public bool IsFormed => ClusterId != 0;
 
     /// <summary>
-    /// E1: a directory that the configuration pins for another life never votes. One that is in no configuration of its
-    /// own log may: it cannot be a stranger, for the others let only members in, and it may have missed that it was
-    /// made a voter (E4).
+    /// Returns false if the configuration pins another directory for this member's id, because this directory may then
+    /// lack that member's votes (rule E1).
     /// </summary>
+    /// <remarks>
+    /// A member that is not in the configuration at all may vote. It cannot be a stranger, because the others accept
+    /// only members, and it may have missed the entry that made it a voter (rule E4).
+    /// </remarks>
     public bool MayVoteIn(Configuration configuration) =>
         configuration.Find(Id) is not { } self || self.Incarnation == Incarnation;
 
-    /// <summary>The identity in a data directory, or null in one that never had any.</summary>
+    /// <summary>Reads the identity of a data directory. Returns null if the directory has none.</summary>
     /// <exception cref="CorruptionException">The file is damaged.</exception>
-    /// <exception cref="RaftException">CannotOpen: another format.</exception>
+    /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public static MemberIdentity? Read(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
@@ -63,18 +73,18 @@ internal sealed record MemberIdentity(
             : null;
     }
 
-    /// <summary>What is wrong with a directory that holds something of a member, but not whose.</summary>
+    /// <summary>Returns the error for a directory that holds a member's files, but no identity.</summary>
     public static CorruptionException Missing(string directory) =>
         Format.Damage($"{directory}/{FileName}", 0, "it is missing");
 
-    /// <summary>Replaces the file atomically; durable on return. A crash leaves the old one or the new one.</summary>
+    /// <summary>Replaces the file atomically and durably. A crash leaves either the old file or the new one.</summary>
     public void Write(IFileSystem files, string directory) => SmallFile.Replace(files, directory, FileName, Encode());
 
     /// <summary>
-    /// Refuses a directory that belongs to another cluster. Only what a used directory cannot take over is checked;
-    /// other flags are ignored (N5).
+    /// Throws if the directory belongs to a cluster with another token. The token is checked because a used directory
+    /// cannot adopt a new one. Other flags are ignored (rule N5).
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen.</exception>
+    /// <exception cref="RaftException">CannotOpen: the tokens differ.</exception>
     public void RequireToken(string directory, string token)
     {
         if (!string.Equals(Token, token, StringComparison.Ordinal))

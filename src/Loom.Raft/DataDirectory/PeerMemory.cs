@@ -5,17 +5,20 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// What a member remembers of the others, so that one which has forgotten what it promised is told so (E1): how often
-/// each was started, and by which process last, and up to where its log is known to hold, flushed, what is committed. A
-/// directory that was restored from an old copy says a lower number of starts, or has not had the process in its
-/// lineage that is remembered; one that lost the end of its log says a last index below what it had acknowledged.
-/// The starts are kept in the file DIRECTORY/peers; losing it only means to notice less.
+/// Remembers enough about each peer to notice when that peer comes back with an out-of-date directory, for example from
+/// an old disk image. Such a peer has lost votes or acknowledged entries, and must be refused (rule E1).
 /// <code>
-/// u32 magic "LMPM" | u16 version = 1 | u16 count | u32 CRC-32C of all but itself | per peer: u64 id | u64 incarnation
-/// | u64 starts | u64 process
+/// u32 magic "LMPM" | u16 version = 1 | u16 count | u32 CRC-32C of all but itself
+/// for each peer: u64 id | u64 incarnation | u64 starts | u64 process
 /// </code>
-/// Not thread-safe.
 /// </summary>
+/// <remarks>
+/// <para>For each peer it keeps the number of starts, the last process, and the highest committed index that the peer
+/// has flushed. An old copy reports fewer starts, or lacks the remembered process among its earlier ones. A directory
+/// that has lost the end of its log reports a last index below the acknowledged one.</para>
+/// <para>The starts and processes are stored in the file DIRECTORY/peers. If that file is lost, the member only detects
+/// less. The class is not thread-safe.</para>
+/// </remarks>
 internal sealed class PeerMemory
 {
     public const string FileName = "peers";
@@ -28,7 +31,7 @@ internal sealed class PeerMemory
     private readonly SortedDictionary<MemberId, Remembered> peers = [];
     private bool isUnwritten;
 
-    /// <summary>The last start that was met of each peer.</summary>
+    /// <summary>The last start of each peer that this member has seen.</summary>
     public IEnumerable<RaftStart> Met =>
         peers.Select(peer => new RaftStart
         {
@@ -38,7 +41,10 @@ internal sealed class PeerMemory
             Process = peer.Value.Process,
         });
 
-    /// <summary>Why a formed peer must have forgotten something, in words, or null.</summary>
+    /// <summary>
+    /// Checks the handshake of a formed peer against what is remembered. Returns the reason why its directory must be
+    /// out of date, or null if there is none.
+    /// </summary>
     public string? Validate(PeerHello theirs)
     {
         if (!peers.TryGetValue(theirs.From, out Remembered? known) || known.Incarnation != theirs.Incarnation)
@@ -57,15 +63,17 @@ internal sealed class PeerMemory
         {
             return "it refused entries that it had acknowledged before: its log is an old copy, or has lost its end";
         }
-        // Only at its start: what a running process says of its log may be older than what it has acknowledged since.
+        // Compare the logs only for a new process. The handshake of a running one may be older than what it has
+        // acknowledged since.
         return theirs.Process != known.Process && theirs.LastIndex < known.Acknowledged
             ? $"its log ends at entry {theirs.LastIndex}, and it had acknowledged entry {known.Acknowledged}: it is an old copy, or has lost its end"
             : null;
     }
 
     /// <summary>
-    /// An old copy that was started often enough is ahead of what is remembered, but the start that is remembered was
-    /// never its own. What lies too far back for the lineage is checked by its number alone.
+    /// Returns whether the peer's history of starts has another process at the remembered start. That reveals an old
+    /// copy which was started often enough to pass the count. If the remembered start is too far back for that history,
+    /// only the count is checked.
     /// </summary>
     private static bool IsOfAnotherLine(PeerHello theirs, Remembered known)
     {
@@ -73,7 +81,10 @@ internal sealed class PeerMemory
             && process != known.Process;
     }
 
-    /// <summary>A formed peer was let in. True if that is news to be written down.</summary>
+    /// <summary>
+    /// Remembers the start of a formed peer that was accepted. Returns true if that start is new, so the file must be
+    /// written.
+    /// </summary>
     public bool Learn(PeerHello theirs)
     {
         bool same = peers.TryGetValue(theirs.From, out Remembered? known) && known.Incarnation == theirs.Incarnation;
@@ -94,8 +105,8 @@ internal sealed class PeerMemory
     }
 
     /// <summary>
-    /// The peer holds this entry, flushed, and it is committed: no change of leader takes it away again. True if that
-    /// is news.
+    /// Remembers that the peer has flushed a committed entry, which no later leader can take from it. Returns true if
+    /// the index is higher than the remembered one.
     /// </summary>
     public bool Acknowledged(MemberId peer, long index)
     {
@@ -108,11 +119,12 @@ internal sealed class PeerMemory
     }
 
     /// <summary>
-    /// The peer was caught: whatever its next hello says, it has forgotten something. True if that is news.
+    /// Remembers that the peer has lost entries, so that its next handshake is refused whatever it says. Returns true
+    /// if that was not known yet.
     /// </summary>
     public bool Forgot(MemberId peer) => Acknowledged(peer, long.MaxValue);
 
-    /// <summary>The file as it should be now; null: nothing was learned since the last call.</summary>
+    /// <summary>Returns the new content of the file, or null if no start was learned since the last call.</summary>
     public byte[]? TakeUnwritten()
     {
         if (!isUnwritten)
@@ -137,7 +149,8 @@ internal sealed class PeerMemory
     }
 
     /// <summary>
-    /// What the file says; a missing, damaged or foreign one says nothing, and <paramref name="trouble"/> says why.
+    /// Reads the file. If it is missing, damaged or of another version, the result is empty. In the last two cases,
+    /// <paramref name="trouble"/> says so.
     /// </summary>
     public static PeerMemory Read(IFileSystem files, string directory, out string? trouble)
     {

@@ -4,12 +4,12 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// The initial configuration that this directory has agreed to and may have told its peers (E1, N5): the file
-/// DIRECTORY/proposal. Replaced by proposals with smaller cluster ids only, and of no meaning once the identity says
-/// that the cluster is formed.
+/// The file DIRECTORY/proposal, with the initial configuration that this directory has agreed to and may have announced
+/// to its peers (rules E1 and N5). Only a proposal with a smaller cluster id replaces it. It has no meaning once the
+/// identity says that the cluster is formed.
 /// <code>
-/// u32 magic "LMPR" | u16 version = 1 | u16 zero | u32 CRC-32C of all but itself | u64 cluster id that it would form |
-/// bytes of ConfigurationCodec
+/// u32 magic "LMPR" | u16 version = 1 | u16 zero | u32 CRC-32C of all but itself
+/// u64 id of the cluster that it would form | bytes of ConfigurationCodec
 /// </code>
 /// </summary>
 internal static class ProposalFile
@@ -24,16 +24,16 @@ internal static class ProposalFile
         "This directory cannot prove what it has agreed to, so it must not vote: move it away and let the member join again with an empty one."
     );
 
-    /// <summary>The proposal in a data directory, or null in one that never made any.</summary>
+    /// <summary>Reads the proposal of a data directory. Returns null if the directory has none.</summary>
     /// <exception cref="CorruptionException">The file is damaged, or is another directory's.</exception>
-    /// <exception cref="RaftException">CannotOpen: another format.</exception>
+    /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public static Configuration? Read(IFileSystem files, string directory, MemberIdentity identity)
     {
         string path = $"{directory}/{FileName}";
         return SmallFile.Read(files, path, MaxBytes) is { } bytes ? Decode(path, bytes, identity) : null;
     }
 
-    /// <summary>Durable on return. A crash leaves the old one or the new one.</summary>
+    /// <summary>Replaces the file atomically and durably. A crash leaves either the old file or the new one.</summary>
     public static void Write(IFileSystem files, string directory, MemberIdentity identity, Configuration proposal)
     {
         WireWriter writer = new();

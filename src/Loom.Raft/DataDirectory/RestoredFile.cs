@@ -7,20 +7,22 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// What a directory was restored from, and the cluster that it is to form: the file DIRECTORY/restored. Written first,
-/// as unfinished, and once more when everything else is there.
+/// The file DIRECTORY/restored, which says from which backup a directory was restored, and which cluster it is to form.
+/// A restore writes it first, marked as unfinished, and again when all other files are complete.
 /// <code>
 /// u32 magic "LMRS" | u16 version = 2 | u16 state (1: unfinished, 2: whole) | u32 CRC-32C of all but itself
-/// u64 member id | u64 incarnation | 32 bytes SHA-256 of the backup | i64 variant | i64 index | i64 term | i64 cluster
-/// time | bytes of ConfigurationCodec: the members as listed all integers little-endian
+/// u64 member id | u64 incarnation | 32 bytes SHA-256 of the backup | i64 variant
+/// i64 index | i64 term | i64 cluster time | bytes of ConfigurationCodec: the members as listed
+/// (all integers are little-endian)
 /// </code>
 /// </summary>
-/// <param name="Member">Whose directory it is.</param>
-/// <param name="Incarnation">And which of them.</param>
-/// <param name="Hash">Of the backup.</param>
-/// <param name="Variant">What else the state depends on: the application's.</param>
-/// <param name="Start">The last entry that is in the state: the log begins behind it.</param>
-/// <param name="List">The members as listed; pins no incarnation.</param>
+/// <param name="Member">The id of the member that owns the directory.</param>
+/// <param name="Incarnation">The random number that identifies the directory.</param>
+/// <param name="Hash">The SHA-256 hash of the backup.</param>
+/// <param name="Variant">A number from the application, for anything besides the backup that the restored state depends
+/// on.</param>
+/// <param name="Start">The last entry that the restored state contains. The log starts after it.</param>
+/// <param name="List">The members as they were listed, without incarnations.</param>
 internal sealed record RestoredFile(
     MemberId Member,
     ulong Incarnation,
@@ -43,7 +45,10 @@ internal sealed record RestoredFile(
         "This directory cannot say what it was restored from: remove what is in it, and restore it again."
     );
 
-    /// <summary>A number for the state that all members must have been restored to; never zero.</summary>
+    /// <summary>
+    /// A number that identifies the restored state, and is never zero. All members that form the cluster must have the
+    /// same one.
+    /// </summary>
     public ulong Origin
     {
         get
@@ -56,15 +61,19 @@ internal sealed record RestoredFile(
         }
     }
 
-    /// <summary>The file of a directory, or null in one that was not restored.</summary>
-    /// <exception cref="RaftException">CannotOpen: the restore did not finish, or another format.</exception>
+    /// <summary>Reads the file of a directory. Returns null if the directory was not restored.</summary>
+    /// <exception cref="RaftException">CannotOpen: the restore did not finish, or the file has another
+    /// format.</exception>
     /// <exception cref="CorruptionException">The file is damaged.</exception>
     public static RestoredFile? Read(IFileSystem files, string directory) =>
         Read(files, directory, out bool isWhole) is not { } restored ? null
         : isWhole ? restored
         : throw Incomplete(directory);
 
-    /// <summary>As above, and also of a restore that did not finish.</summary>
+    /// <summary>
+    /// Reads the file even if the restore did not finish, which <paramref name="isWhole"/> reports. Returns null if the
+    /// directory was not restored.
+    /// </summary>
     public static RestoredFile? Read(IFileSystem files, string directory, out bool isWhole)
     {
         string path = $"{directory}/{FileName}";
@@ -74,8 +83,12 @@ internal sealed record RestoredFile(
         return restored;
     }
 
-    /// <summary>The file of a directory that is not formed, which must be whole and its own.</summary>
-    /// <exception cref="RaftException">It is missing, damaged, unfinished, or another directory's.</exception>
+    /// <summary>
+    /// Reads the file of a directory that is not formed, and checks that the restore finished and matches the identity.
+    /// Returns null if the directory was not restored.
+    /// </summary>
+    /// <exception cref="RaftException">The file is missing, damaged, unfinished, or belongs to another
+    /// directory.</exception>
     public static RestoredFile? Require(IFileSystem files, string directory, MemberIdentity? identity)
     {
         string path = $"{directory}/{FileName}";
@@ -97,7 +110,7 @@ internal sealed record RestoredFile(
             : throw Format.Damage(path, SmallFileFormat.HeadBytes, "it was made in another directory");
     }
 
-    /// <summary>Durable on return. A crash leaves the old one or the new one.</summary>
+    /// <summary>Replaces the file atomically and durably. A crash leaves either the old file or the new one.</summary>
     public void Write(IFileSystem files, string directory, bool whole)
     {
         WireWriter writer = new();

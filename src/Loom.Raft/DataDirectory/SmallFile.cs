@@ -2,10 +2,15 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;
 
-/// <summary>Reads and replaces the small files of a data directory. <see cref="SmallFileFormat"/> has their bytes.</summary>
+/// <summary>
+/// Reads and atomically replaces the small files of a data directory. <see cref="SmallFileFormat"/> defines their
+/// format.
+/// </summary>
 internal static class SmallFile
 {
-    /// <summary>The first bytes of a file; null: there is no such file.</summary>
+    /// <summary>
+    /// Returns up to <paramref name="maxBytes"/> from the start of a file, or null if the file does not exist.
+    /// </summary>
     public static byte[]? Read(IFileSystem files, string path, int maxBytes)
     {
         if (!files.FileExists(path))
@@ -19,7 +24,7 @@ internal static class SmallFile
     }
 
     /// <summary>
-    /// Replaces the whole file atomically; durable on return. A crash leaves the old one or the new one.
+    /// Replaces a whole file atomically and durably. A crash leaves either the old file or the new one.
     /// </summary>
     public static void Replace(IFileSystem files, string directory, string name, byte[] bytes)
     {
@@ -31,9 +36,9 @@ internal static class SmallFile
     }
 
     /// <summary>
-    /// Like <see cref="Replace"/>, but the replaced file becomes the temporary file of the next call. No block is given
-    /// back, so a member whose disk is full can do this any number of times (S6). Read the file at
-    /// <see cref="PathOfExchanged"/>.
+    /// Replaces a file like <see cref="Replace"/>, but keeps the old file as the temporary file of the next call. No
+    /// disk block is released, so this works any number of times on a full disk (rule S6). Use
+    /// <see cref="PathOfExchanged"/> to read the file.
     /// </summary>
     public static void Exchange(IFileSystem files, string directory, string name, byte[] bytes)
     {
@@ -42,7 +47,7 @@ internal static class SmallFile
             old = path + ".old";
         if (files.FileExists(old))
         {
-            // The last exchange was cut off: before its second step it is undone, after that it is finished.
+            // The last exchange was interrupted. Undo it if that was before its second rename, and finish it otherwise.
             files.FlushDirectory(directory);
             Move(old, files.FileExists(path) ? temporary : path);
         }
@@ -66,7 +71,10 @@ internal static class SmallFile
         }
     }
 
-    /// <summary>Where the content of a file is that <see cref="Exchange"/> writes; null: it was never written.</summary>
+    /// <summary>
+    /// Returns the path that holds the current content of a file that <see cref="Exchange"/> writes, or null if it was
+    /// never written.
+    /// </summary>
     public static string? PathOfExchanged(IFileSystem files, string directory, string name) =>
         Array.Find([$"{directory}/{name}", $"{directory}/{name}.old"], files.FileExists);
 
@@ -78,7 +86,7 @@ internal static class SmallFile
         file.Flush();
     }
 
-    /// <summary>Takes the space of the next exchange, where there is some.</summary>
+    /// <summary>Allocates the temporary file for the next exchange, if there is space.</summary>
     private static void Prepare(IFileSystem files, string directory, string temporary, byte[] bytes)
     {
         try
@@ -88,7 +96,7 @@ internal static class SmallFile
         }
         catch (NoSpaceException)
         {
-            // Then the next one asks for it again.
+            // The next exchange tries to get the space again.
         }
     }
 }

@@ -4,21 +4,21 @@ using Loom.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// The envelope of one kind of small file. All integers are little-endian.
+/// Writes and checks the header that each small file of a data directory has. All integers are little-endian.
 /// <code>
 /// u32 magic | u16 version | u16 extra: each kind has its own use for it | u32 CRC-32C of all but itself | body
 /// </code>
 /// </summary>
-/// <param name="magic">Tells the kind.</param>
-/// <param name="version">The only one that is read.</param>
-/// <param name="remedy">What the operator does about a damaged file.</param>
+/// <param name="magic">The number that identifies the kind of file.</param>
+/// <param name="version">The version that is written, and the only one that is read.</param>
+/// <param name="remedy">The advice for an operator whose file is damaged.</param>
 internal sealed class SmallFileFormat(uint magic, ushort version, string remedy = "")
 {
     public const int HeadBytes = 12;
 
     public static int ExtraOf(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]);
 
-    /// <summary>The whole file.</summary>
+    /// <summary>Returns the content of the whole file: the header with its checksum, and the body.</summary>
     public byte[] Seal(ReadOnlySpan<byte> body, int extra = 0)
     {
         byte[] bytes = [.. new byte[HeadBytes], .. body];
@@ -34,12 +34,13 @@ internal sealed class SmallFileFormat(uint magic, ushort version, string remedy 
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == magic
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) == Crc32C.OfHeader(bytes);
 
-    /// <summary>Checks the envelope, and decodes the body. <paramref name="decode"/> must read all of it.</summary>
+    /// <summary>Checks the header, and decodes the body. <paramref name="decode"/> must read all of the body.</summary>
     /// <exception cref="CorruptionException">The file is damaged.</exception>
-    /// <exception cref="RaftException">CannotOpen: another format.</exception>
+    /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public T Open<T>(string path, ReadOnlySpan<byte> bytes, WireDecoder<T> decode)
     {
-        // The checksum comes first: a flipped bit in the version is damage, not a newer format.
+        // Verify the checksum first, so that a flipped bit in the version is reported as damage and not as a newer
+        // format.
         if (!IsIntact(bytes))
         {
             throw Damage(path, 0, "its checksum does not match, or it is another kind of file");

@@ -4,12 +4,13 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// How often a formed member was started, and by which processes: the file DIRECTORY/starts, raised and flushed before
-/// the first hello of each process. Peers remember the last of them that they met, so an old copy of a directory is
-/// found out (E1).
+/// The file DIRECTORY/starts, which records how often a formed member was started, and by which processes. Each process
+/// raises and flushes the count before its first handshake. Peers remember the last start that they saw, so they can
+/// detect an old copy of the directory (rule E1).
 /// <code>
-/// u32 magic "LMST" | u16 version = 2 | u16 zero | u32 CRC-32C of all but itself | u64 member id | u64 incarnation |
-/// u64 starts | 64 x u64 process of each of the last starts, the latest first; zero: none
+/// u32 magic "LMST" | u16 version = 2 | u16 zero | u32 CRC-32C of all but itself
+/// u64 member id | u64 incarnation | u64 starts
+/// 64 x u64 process of each of the last starts, the latest first, or zero if there was none
 /// </code>
 /// </summary>
 internal static class StartCounter
@@ -26,11 +27,11 @@ internal static class StartCounter
     );
 
     /// <summary>
-    /// Counts this start of <paramref name="process"/>, a random number and not zero; durable on return. A missing file
-    /// counts as none: then the peers know better.
+    /// Durably records a start by <paramref name="process"/>, which is a random number other than zero. A missing file
+    /// counts as no earlier start, and peers that remember one will then refuse the member.
     /// </summary>
     /// <exception cref="CorruptionException">The file is damaged, or is another directory's.</exception>
-    /// <exception cref="RaftException">CannotOpen: another format.</exception>
+    /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public static StartCount Raise(IFileSystem files, string directory, MemberIdentity identity, ulong process)
     {
         (StartCount before, ulong last) = Read(files, directory, identity);
@@ -48,9 +49,9 @@ internal static class StartCounter
         return now;
     }
 
-    /// <summary>The starts so far, and the process of the last of them.</summary>
+    /// <summary>Returns the starts so far, and the process of the last one.</summary>
     /// <exception cref="CorruptionException">The file is damaged, or is another directory's.</exception>
-    /// <exception cref="RaftException">CannotOpen: another format.</exception>
+    /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public static (StartCount Starts, ulong Last) Read(IFileSystem files, string directory, MemberIdentity identity)
     {
         if (SmallFile.PathOfExchanged(files, directory, FileName) is not { } path)

@@ -4,16 +4,22 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// A file in the data directory that refuses each start, because this directory and the cluster that serves have different
-/// histories. Without it, a start would serve clients, or give its data up, until it has noticed that again.
-/// Clients may have written here, so the directory is never put aside by itself. The name is the mark. The content is
-/// UTF-8 text for the operator, and is not read.
+/// A file in the data directory that makes each start fail, because this directory and the serving cluster have
+/// different histories.
 /// </summary>
+/// <remarks>
+/// Without the file, a restarted member would serve clients, or give up its data, until it noticed the difference
+/// again. Clients may have written to this directory, so Loom never sets it aside automatically. The file's name is the
+/// mark. Its content is UTF-8 text for the operator, and Loom does not read it.
+/// </remarks>
 /// <param name="fileName">The name of the file.</param>
-/// <param name="advice">Says what has happened to the directory with this path, and what to do.</param>
+/// <param name="advice">Returns, for the path of the directory, a text that says what has happened and what to
+/// do.</param>
 internal sealed class StopMark(string fileName, Func<string, string> advice)
 {
-    /// <summary>This member's cluster was formed beside one that still serves (N6).</summary>
+    /// <summary>
+    /// The mark for a member whose cluster was formed beside another one that still serves (rule N6).
+    /// </summary>
     public static StopMark SecondCluster { get; } =
         new("second-cluster", static directory =>
             $"{directory} belongs to a second cluster, which was formed while the first one could not be heard. "
@@ -22,7 +28,7 @@ internal sealed class StopMark(string fileName, Func<string, string> advice)
             + $"To go on with the second one, stop the members of the first, and delete {directory}/second-cluster."
         );
 
-    /// <summary>A restored or recovered cluster has taken the place of this member's (H4).</summary>
+    /// <summary>The mark for a member whose cluster was replaced by a restored or recovered one (rule H4).</summary>
     public static StopMark Replaced { get; } =
         new("replaced", static directory =>
             $"{directory} belongs to an old cluster, which a restored or recovered one has replaced. So this member serves no more. "
@@ -31,13 +37,17 @@ internal sealed class StopMark(string fileName, Func<string, string> advice)
             + $"Only if the new cluster is a mistake, stop its members, and delete {directory}/replaced."
         );
 
-    /// <summary>This member holds committed entries that its cluster has lost (E16). A snapshot would overwrite them.</summary>
+    /// <summary>
+    /// The mark for a member that holds committed entries which its cluster has lost, and which a snapshot would
+    /// overwrite (rule E16).
+    /// </summary>
     public static StopMark LostWrites { get; } =
         new("lost-writes", static directory =>
             $"{directory} holds acknowledged writes that its cluster has lost, and may be their only copy. Keep it. "
             + "For how to read them, run: loom explain writes-lost. To join the cluster without them, start this member with an empty directory."
         );
 
+    /// <summary>Throws if the directory has any of the marks.</summary>
     /// <exception cref="RaftException">CannotOpen: the directory has a mark.</exception>
     public static void RequireNone(IFileSystem files, string directory)
     {
@@ -46,8 +56,8 @@ internal sealed class StopMark(string fileName, Func<string, string> advice)
         LostWrites.RequireAbsent(files, directory);
     }
 
-    /// <summary>Durable on return.</summary>
-    /// <returns>Why the member ends.</returns>
+    /// <summary>Writes the mark durably, with a text that says what was noticed.</summary>
+    /// <returns>The error with which the member stops.</returns>
     public RaftException Write(IFileSystem files, string directory, string what)
     {
         using IFile file = files.Open($"{directory}/{fileName}", create: true);
@@ -59,7 +69,7 @@ internal sealed class StopMark(string fileName, Func<string, string> advice)
         }
         catch (NoSpaceException)
         {
-            // An empty file takes no block, and is a mark, too.
+            // An empty file needs no free block, and is a valid mark too.
         }
         return new RaftException(RaftErrorCode.Stopped, $"{what}. {advice(directory)}");
     }

@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Diagnostics;
 
-/// <summary>Log events of the consensus layer (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of the log events of the consensus layer (docs/reference/logging.md). Users filter by these ids, so never
+/// change one.
+/// </summary>
 internal static class RaftEvents
 {
     public static readonly EventId AddressTaken = new(2001, nameof(AddressTaken));

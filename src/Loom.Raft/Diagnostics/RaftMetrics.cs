@@ -4,10 +4,13 @@ using Loom.Platform;
 namespace Loom.Raft.Diagnostics;
 
 /// <summary>
-/// The meter <c>Loom.Raft</c> of one replica, tagged with its name. Values of the status are observed when a listener
-/// asks for them. Only flushes and applied batches are measured as they happen: each costs more than a thousand
-/// measurements. Without a listener a measurement is one comparison.
+/// Publishes the metrics of one replica through the meter <c>Loom.Raft</c>, tagged with the replica's name.
 /// </summary>
+/// <remarks>
+/// Most values are read from the status when a listener asks for them. Only flushes and applied batches are measured as
+/// they happen, and each of those costs more than a thousand measurements. Without a listener, a measurement is one
+/// comparison.
+/// </remarks>
 internal sealed class RaftMetrics : IDisposable
 {
     public const string MeterName = "Loom.Raft";
@@ -16,8 +19,10 @@ internal sealed class RaftMetrics : IDisposable
     private readonly Histogram<double> flush;
     private readonly Histogram<double> apply;
 
+    /// <summary>Creates the meter and its histograms.</summary>
     /// <param name="member">The replica's name.</param>
-    /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
+    /// <param name="directory">The replica's data directory, because two stores in one process may have the same
+    /// name.</param>
     public RaftMetrics(string member, string directory)
     {
         meter = new MemberMeter(MeterName, member, directory);
@@ -52,7 +57,9 @@ internal sealed class RaftMetrics : IDisposable
         );
     }
 
-    /// <summary>Adds what is read from the status.</summary>
+    /// <summary>
+    /// Adds the instruments whose values are read from the replica's status and counters when a listener asks.
+    /// </summary>
     public void Observe(Func<RaftNodeStatus> status, Func<long> leaderChanges, Func<int> pending)
     {
         meter.Gauge(

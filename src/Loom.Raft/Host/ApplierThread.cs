@@ -6,16 +6,22 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Applies what the replica hands out, in order (N1): entries, and a state that replaces the present one (S3). Between
-/// two works it captures the state and lets <see cref="CheckpointTaker"/> look whether a checkpoint is due. What the
-/// machine throws means that this replica is broken (decision 0030).
+/// The thread that applies committed entries to the state machine, in order, so that the loop never waits for it
+/// (rule N1).
 /// </summary>
+/// <remarks>
+/// It also switches to a snapshot that replaces the state (rule S3). Between two work items it captures the state for
+/// snapshots and backups, and lets <see cref="CheckpointTaker"/> check whether a checkpoint is due. Any exception from
+/// the state machine means that this replica is broken, and ends it (decision 0030).
+/// </remarks>
 internal sealed class ApplierThread
 {
-    /// <summary>All writes wait for the applier: what took it longer than this leaves a line in the log.</summary>
+    /// <summary>
+    /// The nanoseconds after which applying one batch is logged as slow, because all writes wait for the applier.
+    /// </summary>
     private const long LongApply = 1_000_000_000;
 
-    /// <summary>How often it is looked whether there is space to apply what waits (S6).</summary>
+    /// <summary>The nanoseconds between two checks for disk space, while applying is paused (rule S6).</summary>
     private const long SpaceRetry = 100_000_000;
 
     private readonly Applier applier;
@@ -28,11 +34,12 @@ internal sealed class ApplierThread
     private bool failed;
     private volatile bool stopping;
 
+    /// <summary>Creates the thread, which runs after <see cref="Start"/>.</summary>
     /// <param name="context">What the replica's threads share.</param>
-    /// <param name="applier">What it drives.</param>
-    /// <param name="checkpointIndex">Of the newest checkpoint of the opened state.</param>
-    /// <param name="settled">Told of an installation that the machine has switched to, to dispose of it; must only
-    /// signal.</param>
+    /// <param name="applier">Does the actual applying.</param>
+    /// <param name="checkpointIndex">The index of the newest checkpoint of the opened state.</param>
+    /// <param name="settled">Is called with an installation after the state machine has switched to it, so that it gets
+    /// disposed. The callback must only signal, and not block.</param>
     public ApplierThread(HostContext context, Applier applier, long checkpointIndex, Action<IStateInstallation> settled)
     {
         this.context = context;
@@ -42,7 +49,10 @@ internal sealed class ApplierThread
         thread = context.NewThread("loom apply", Run);
     }
 
-    /// <summary>Is told what was applied, before the loop is. Set before the start; null on an observer.</summary>
+    /// <summary>
+    /// The feed for observers, which learns of applied entries before the loop does. It is set before the start, and is
+    /// null on an observer.
+    /// </summary>
     public ObserverFeed? Feed { get; set; }
 
     /// <inheritdoc cref="Applier.Lineage"/>
@@ -50,19 +60,25 @@ internal sealed class ApplierThread
 
     public void Start() => thread.Start();
 
-    /// <summary>Loop thread. Bounded by the replica, which hands out few works at a time.</summary>
+    /// <summary>
+    /// Queues entries to apply. The loop calls it, and the queue stays short because the replica hands out only a few
+    /// work items at a time.
+    /// </summary>
     public void Give(ApplyWork next) => Enqueue(next);
 
-    /// <summary>Loop thread. Bounded by who may ask: transfers and backups, two of each.</summary>
+    /// <summary>
+    /// Queues a capture of the state. The loop calls it, for at most two transfers and two backups at a time.
+    /// </summary>
     public void Give(CaptureRequested next) => Enqueue(next);
 
-    /// <summary>Loop thread. One at a time.</summary>
+    /// <summary>Queues the switch to a snapshot. The loop calls it, for one snapshot at a time.</summary>
     public void Give(InstallWork next) => Enqueue(next);
 
     /// <summary>
-    /// Finishes the work in hand and ends; what waits is applied after the next start. False: it is stuck in the
-    /// machine.
+    /// Lets the thread finish its current work item, and ends it. Entries that still wait are applied after the next
+    /// start.
     /// </summary>
+    /// <returns>False if the thread is stuck in the state machine.</returns>
     public bool Stop(TimeSpan limit)
     {
         stopping = true;
@@ -77,15 +93,14 @@ internal sealed class ApplierThread
     }
 
     /// <summary>
-    /// After <see cref="Stop"/>, before the machine is closed: a checkpoint of what no checkpoint holds, so that the
-    /// next start replays nothing. Not of a broken replica.
-    /// False: it is not finished in time; the one before it stays in force.
+    /// Takes a last checkpoint, so that the next start has nothing to replay. Call it after <see cref="Stop"/>, and
+    /// before the state machine is closed. A broken replica takes none.
     /// </summary>
+    /// <returns>False if the checkpoint did not finish in time. The previous one then stays in force.</returns>
     public bool CheckpointAtClose(TimeSpan limit)
     {
         long until = context.Now() + (limit.Ticks * 100);
-        // A state that waits to replace this one is finished by the next open; there is nothing to keep of the one
-        // before it.
+        // If a snapshot waits to replace this state, the next start finishes that. The old state is not worth keeping.
         lock (waiting)
         {
             if (waiting.Any(static next => next is InstallWork))
@@ -96,7 +111,9 @@ internal sealed class ApplierThread
         return failed || checkpoints.TakeLast(until);
     }
 
-    /// <summary>This thread takes no captures any more. Their callers still wait, so they get their results here.</summary>
+    /// <summary>
+    /// Answers the waiting requests for captures with null, because this thread will no longer serve them.
+    /// </summary>
     private void RefuseCaptures()
     {
         CaptureRequested[] left;
@@ -184,10 +201,10 @@ internal sealed class ApplierThread
     }
 
     /// <summary>
-    /// As much of a work, from its beginning, as there is space for (S6): its entries may have been applied one by one
-    /// before, by the process whose log is replayed here.
-    /// Null: not even one entry can be applied, and none will be.
+    /// Returns as many of the first entries as there is disk space to apply (rule S6). It splits the work because, in a
+    /// replay, the earlier process may have had space only because it applied these entries one by one.
     /// </summary>
+    /// <returns>The entries to apply now, or null if not even the first one will ever be applied.</returns>
     private ApplyWork? Fitting(ApplyWork next)
     {
         while (!applier.TryReserve(next, out string? obstacle))
@@ -241,9 +258,12 @@ internal sealed class ApplierThread
     }
 
     /// <summary>
-    /// Before the first entry, not in the middle of one (S6, S9). False: the work is not applied. The member closes, or a
-    /// snapshot takes its place.
+    /// Waits until an entry can be applied whole, because applying cannot pause in the middle of one. It may be waiting
+    /// for disk space (rule S6) or for a damaged record to be repaired (rule S9).
     /// </summary>
+    /// <returns>
+    /// False if the entry will not be applied, because the member closes or a snapshot replaces the state.
+    /// </returns>
     private bool AwaitReady(ApplyWork next, string? obstacle)
     {
         ApplyPaused? told = null;
@@ -259,14 +279,16 @@ internal sealed class ApplierThread
             {
                 return false;
             }
-            // Log and records shrink behind checkpoints, which is what gives space back.
+            // Checkpoints let the log and the record files shrink, so they are what frees space.
             checkpoints.TakeIfDue(context.Now());
         } while (!(isReplaced = TryDropForSnapshot()) && !applier.TryReserve(next, out obstacle));
         context.Turn.Bring(new ApplyPaused(null));
         return !isReplaced;
     }
 
-    /// <summary>A snapshot that waits holds every entry that was handed out before it.</summary>
+    /// <summary>
+    /// Drops the queued entries and returns true if a snapshot is queued, because that snapshot contains them all.
+    /// </summary>
     private bool TryDropForSnapshot()
     {
         lock (waiting)
@@ -283,11 +305,12 @@ internal sealed class ApplierThread
     }
 
     /// <summary>
-    /// What stops before the switch is finished by the next open: the place of the state in the log is flushed.
+    /// Switches the state machine to a snapshot. If the member stops before the switch, the next start finishes it,
+    /// because the log's record of the snapshot is already flushed.
     /// </summary>
     private void Install(InstallWork state)
     {
-        // The records that a checkpoint is being taken of go with the old state.
+        // Wait for a running checkpoint, because the switch removes the records that it is writing.
         for (RunningTime waited = new(context.Now()); !checkpoints.IsSettled(context.Now() + 100_000_000); )
         {
             if (stopping)

@@ -5,22 +5,27 @@ using Loom.Raft.Topology;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Asks the <see cref="Autopilot"/> while this member leads. Where it is switched off, it says what it would do.
+/// Runs the <see cref="Autopilot"/>, which replaces lost voters, while this member leads. If the autopilot is switched
+/// off, it only reports what it would do.
 /// </summary>
 internal sealed class AutopilotTask(RaftNodeOptions options)
 {
     private Autopilot? autopilot;
 
-    /// <summary>What this member sees of the others while it leads, as of the last <see cref="Tick"/>.</summary>
+    /// <summary>The health of the other members as this leader sees it, as of the last <see cref="Tick"/>.</summary>
     public MemberHealth Members { get; } = new();
 
-    /// <summary>What it would do now and why, for people; null: this member does not lead.</summary>
+    /// <summary>
+    /// What the autopilot would do now and why, for the status. It is null if this member does not lead.
+    /// </summary>
     public AutopilotAdvice? Advice { get; private set; }
 
-    /// <summary>The configuration in force is committed, and leadership is not being transferred.</summary>
+    /// <summary>
+    /// Returns whether the configuration in force is committed and no transfer of leadership is running.
+    /// </summary>
     public static bool IsSettled(RaftCore core) => core.Configurations[^1].Index <= core.Commit && !core.Transferring;
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>Forgets all observations, because this member does not lead.</summary>
     public void Rest()
     {
         if (Advice is not null)
@@ -31,13 +36,14 @@ internal sealed class AutopilotTask(RaftNodeOptions options)
         }
     }
 
-    /// <summary>What to propose now, or null.</summary>
+    /// <summary>Updates the members' health, and returns the change to propose now, or null if there is none.</summary>
     public ProposedChange? Tick(RaftCore core, IReadOnlyList<PeerView> peers, MemberId self, long lastIndex, long now)
     {
         TimeSpan delay = ClusterSettings.FailoverDelayOf(core.Configuration, options.AutopilotFailoverDelay);
         bool isOn = delay > TimeSpan.Zero;
 
-        // Before an election timeout, a silent member still counts as present, and its vote would go nowhere.
+        // Wait at least an election timeout. Before that, a silent member still counts as present, and its vote could
+        // not be moved.
         long timeout = Math.Max((isOn ? delay : TimeSpan.FromSeconds(30)).Ticks, options.ElectionTimeout.Ticks) * 100;
         autopilot ??= new Autopilot(timeout, Members);
         autopilot.Timeout = timeout;

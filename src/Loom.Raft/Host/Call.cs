@@ -3,10 +3,12 @@ using System.Threading.Tasks.Sources;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// A caller that waits for the loop. Pooled: a put costs no task. Continuations go to the thread pool, never to the
-/// loop's thread (N1).
-/// Completed exactly once: the thread that takes it out of its registry completes it.
+/// The awaitable result of one call that waits for the loop. The objects are pooled, so that a put allocates no task.
 /// </summary>
+/// <remarks>
+/// The caller's continuation runs on the thread pool, and never on the loop's thread (rule N1). A call is completed
+/// exactly once, by the thread that removes it from its registry.
+/// </remarks>
 internal sealed class Call<T> : IValueTaskSource<T>
 {
     private readonly CallRegistry<T> registry;
@@ -22,12 +24,15 @@ internal sealed class Call<T> : IValueTaskSource<T>
         Place = new(this);
     }
 
-    /// <summary>It is in the list of its registry while the caller waits.</summary>
+    /// <summary>This call's node in its registry's list. It is in that list while the caller waits.</summary>
     internal LinkedListNode<Call<T>> Place { get; }
 
     public ValueTask<T> Task => new(this, source.Version);
 
-    /// <summary>Set before the call is handed to the loop, which takes it back at completion.</summary>
+    /// <summary>
+    /// Stores the registration of the caller's cancellation token, so that completion can remove it. Call it before the
+    /// call is handed to the loop.
+    /// </summary>
     public void CancelWith(CancellationTokenRegistration registration) => cancellation = registration;
 
     public void Succeed(T result)
@@ -52,13 +57,13 @@ internal sealed class Call<T> : IValueTaskSource<T>
 
     T IValueTaskSource<T>.GetResult(short token)
     {
-        // Throws for a token of a call that is over: this object may be another caller's by now, and in the pool twice
-        // it would be two callers' at once.
+        // GetStatus throws for the token of a finished call. This object may belong to another caller by now, and
+        // returning it to the pool twice would give it to two callers at once.
         if (source.GetStatus(token) == ValueTaskSourceStatus.Pending)
         {
             throw new InvalidOperationException("The call has not ended yet: await it.");
         }
-        // Two threads may both have come this far with the same token.
+        // Two threads may have come this far with the same token. Only one may read the result.
         if (Interlocked.CompareExchange(ref unread, int.MinValue, token) != token)
         {
             throw new InvalidOperationException("A call's result can be read once.");
@@ -87,10 +92,10 @@ internal sealed class Call<T> : IValueTaskSource<T>
 }
 
 /// <summary>
-/// All callers of one kind that wait, so that none is forgotten when the loop cannot respond any more, and the pool of
-/// those that do not.
+/// Tracks all waiting calls of one kind, so that each gets an error if the loop can no longer respond. It also pools
+/// the finished calls.
 /// </summary>
-/// <param name="limit">How many may wait at a time where the caller asks with <see cref="TryRent"/>.</param>
+/// <param name="limit">The max number of waiting calls for <see cref="TryRent"/>.</param>
 internal sealed class CallRegistry<T>(int limit = int.MaxValue)
 {
     private const int MaxPooled = 1024;
@@ -111,11 +116,14 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
         }
     }
 
-    /// <exception cref="Exception">The reason given to <see cref="FailAll"/>: the loop would not respond.</exception>
+    /// <summary>Returns a call that is registered as waiting, however many wait already.</summary>
+    /// <exception cref="Exception">The loop no longer responds. It is the error that was given to
+    /// <see cref="FailAll"/>.</exception>
     public Call<T> Rent() => Rent(int.MaxValue)!;
 
-    /// <summary>Null: as many wait as may.</summary>
-    /// <exception cref="Exception">The reason given to <see cref="FailAll"/>: the loop would not respond.</exception>
+    /// <summary>Returns a call that is registered as waiting, or null if the limit is reached.</summary>
+    /// <exception cref="Exception">The loop no longer responds. It is the error that was given to
+    /// <see cref="FailAll"/>.</exception>
     public Call<T>? TryRent() => Rent(limit);
 
     private Call<T>? Rent(int most)
@@ -163,7 +171,10 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
         }
     }
 
-    /// <summary>The loop serves no more calls: every waiting caller and every later caller gets an error.</summary>
+    /// <summary>
+    /// Fails each waiting call with <paramref name="waiting"/>, and each later one with <paramref name="coming"/>,
+    /// because the loop serves no more calls.
+    /// </summary>
     public void FailAll(Exception waiting, Exception coming)
     {
         while (true)

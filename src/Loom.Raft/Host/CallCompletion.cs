@@ -3,12 +3,13 @@ using Loom.Raft.Replica;
 
 namespace Loom.Raft.Host;
 
-/// <summary>Brings the results of the replica to the callers that wait for it.</summary>
+/// <summary>Delivers the results of a step of the replica to the callers that wait for them.</summary>
 internal static class CallCompletion
 {
-    /// <param name="effects">Of one step.</param>
-    /// <param name="history">Null: the responses to writes carry no times.</param>
-    /// <param name="now">The time of that step.</param>
+    /// <summary>Completes all writes, reads, transfers and membership changes that one step has finished.</summary>
+    /// <param name="effects">The output of the step.</param>
+    /// <param name="history">The timings of entries, or null if the results of writes need no timings.</param>
+    /// <param name="now">The time of the step.</param>
     public static void GiveAll(ReplicaEffects effects, EntryHistory? history = null, long now = 0)
     {
         foreach (ProposalCompletion completion in effects.Proposals)
@@ -38,7 +39,7 @@ internal static class CallCompletion
             ProposalResult result = completion.Result;
             if (history is not null)
             {
-                // The index of a deduplicated write is not that of the entry which applied it.
+                // A deduplicated write has the index of its retry, and not that of the entry which applied it.
                 long term = result.Deduplicated ? 0 : history.TermOfApplied(result.Index);
                 result = result with { Times = new ProposalTimes(term, completion.Began, request.FirstSent, now) };
             }
@@ -107,7 +108,10 @@ internal static class CallCompletion
         }
     }
 
-    /// <summary>A change that was refused at the door is not made. Any other may still be.</summary>
+    /// <summary>
+    /// Returns what is known about a failed membership change. One that was refused before it was proposed is not
+    /// applied. Any other may still be.
+    /// </summary>
     private static WriteOutcome KnownAfter(RaftErrorCode error) =>
         error is RaftErrorCode.NoQuorum or RaftErrorCode.Overloaded or RaftErrorCode.Corruption
             ? WriteOutcome.NotApplied

@@ -1,12 +1,12 @@
 namespace Loom.Raft.Host;
 
-/// <summary>The sentence for each way in which a call can fail.</summary>
+/// <summary>Builds the exception, with its message, for each way in which a call can fail.</summary>
 internal static class CallErrors
 {
     public static RaftException Of(RaftErrorCode code, WriteOutcome known, string? detail = null) =>
         Create(code, known, detail, inner: null);
 
-    /// <summary>The caller was gone before the call began.</summary>
+    /// <summary>Returns the error for a call whose token was cancelled before the call started.</summary>
     public static RaftException CancelledBefore() => Of(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied);
 
     public static RaftException Failed(Exception cause, WriteOutcome known) =>

@@ -4,23 +4,26 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Brings one kind of call to the loop, writes or reads, and wakes no thread where that is not needed.
+/// Puts one kind of call, writes or reads, into the inbox. It wakes the loop's thread only if no step is coming anyway,
+/// because waking a thread is expensive.
 /// </summary>
 internal sealed class CallQueue(Signal wake, Inbox inbox)
 {
     private volatile bool isStepComing;
 
     /// <summary>
-    /// Such calls have to wait for a flush or a round of reads that is under way. Its end brings a step, which takes
-    /// them all together. If it never ends, a step comes by time.
-    /// Each step writes this before it gives the turn back, and looks for news afterwards. So no call is left lying.
+    /// Is set to true while calls of this kind would have to wait for a running flush or round of reads anyway. Its end
+    /// causes a step, which takes all those calls together. If it never ends, the timer causes a step.
     /// </summary>
+    /// <remarks>
+    /// Each step sets this before it releases the turn, and checks the inbox afterwards. So no call is overlooked.
+    /// </remarks>
     public bool IsStepComing
     {
         set => isStepComing = value;
     }
 
-    /// <summary>False: the inbox is full, or closed.</summary>
+    /// <summary>Adds a call to the inbox. Returns false if the inbox is full or closed.</summary>
     public bool TryEnter(CallerEvent call, long bytes)
     {
         if (!inbox.TryAdd(call, bytes))

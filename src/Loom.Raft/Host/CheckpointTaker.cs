@@ -3,12 +3,15 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Takes checkpoints of the applied state, one at a time: when one is due, and at a clean close. A checkpoint that
-/// fails, or that the disk does not finish, ends the replica (N3). The machine writes it on a thread of its own.
+/// Takes checkpoints of the applied state, one at a time: whenever one is due, and at a clean close. The state machine
+/// writes each on a thread of its own. A checkpoint that fails, except for lack of space, or that the disk does not
+/// finish, ends the replica (rule N3).
 /// </summary>
 internal sealed class CheckpointTaker(HostContext context, Applier applier, long newestIndex)
 {
-    /// <summary>A checkpoint that takes longer than this has a disk that will not finish it.</summary>
+    /// <summary>
+    /// The nanoseconds after which a checkpoint counts as failed, because the disk will evidently not finish it.
+    /// </summary>
     public const long Timeout = 60_000_000_000;
 
     private readonly object gate = new();
@@ -19,14 +22,19 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
     private RunningTime takes;
     private bool failed;
 
-    /// <summary>Applier thread: writes were applied, and the bytes of their entries.</summary>
+    /// <summary>
+    /// Counts applied writes and the bytes of their entries towards the next checkpoint. The applier's thread calls it.
+    /// </summary>
     public void Applied(int writes, long bytes)
     {
         pace.Applied(writes, bytes);
         appliedAt = context.Now();
     }
 
-    /// <summary>Applier thread, between two works.</summary>
+    /// <summary>
+    /// Starts a checkpoint if one is due, and throws if the running one has timed out. The applier's thread calls it
+    /// between two work items.
+    /// </summary>
     public void TakeIfDue(long at)
     {
         lock (gate)
@@ -50,9 +58,10 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
     }
 
     /// <summary>
-    /// After the applier thread has ended: a checkpoint of what no checkpoint holds. False: it is not finished in time;
-    /// the one before it stays in force.
+    /// Takes a last checkpoint if anything was applied since the previous one, and waits for it. Call it after the
+    /// applier's thread has ended.
     /// </summary>
+    /// <returns>False if the checkpoint did not finish in time. The previous one then stays in force.</returns>
     public bool TakeLast(long until)
     {
         if (failed || !context.MayCheckpoint())
@@ -66,7 +75,9 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         return failed || !pace.IsBehind || !Begin(context.Now()) || IsSettled(until);
     }
 
-    /// <summary>The machine switched to another state, of which this is the newest checkpoint.</summary>
+    /// <summary>
+    /// Notes that the state machine has switched to another state, whose newest checkpoint is at this index.
+    /// </summary>
     public void Replace(long index)
     {
         lock (gate)
@@ -76,7 +87,9 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         pace.Begun(context.Now());
     }
 
-    /// <summary>Waits for the checkpoint that is under way. False: it is not finished at that time.</summary>
+    /// <summary>
+    /// Waits until no checkpoint is running. Returns false if one is still running at the given time.
+    /// </summary>
     public bool IsSettled(long until)
     {
         lock (gate)
@@ -94,7 +107,7 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         }
     }
 
-    /// <summary>False: the machine did not begin one.</summary>
+    /// <summary>Starts a checkpoint. Returns false if the state machine did not start one.</summary>
     private bool Begin(long at)
     {
         long index = applier.AppliedIndex;
@@ -115,7 +128,7 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         return false;
     }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Takes the result of a checkpoint. Any thread may call it.</summary>
     private void Completed(long index, Exception? error)
     {
         long previous;
@@ -137,8 +150,8 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         {
             context.Inbox.Post(new CheckpointTaken(index, previous));
         }
-        // Without space the checkpoint before stays in force, and the log that is needed from there; the next one is
-        // due as if this one had been taken.
+        // A full disk is no failure. The previous checkpoint stays in force, with the log from there on, and the next
+        // one is due as if this one had been taken.
         else if (!IsWithoutSpace(error))
         {
             context.Inbox.Post(new HostFailed(error));

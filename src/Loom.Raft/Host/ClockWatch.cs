@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Acts on what the connections have measured of the clocks. It tells the core on which clocks no read lease may rest
-/// (G8), and whether its own runs too fast (T5). It logs each change. On the loop.
+/// Passes what the connections have measured about clocks on to the core, and logs each change. The core learns which
+/// members' clocks are too doubtful for a read lease (rule G8), and whether its own clock runs too fast (rule T5). It
+/// runs on the loop.
 /// </summary>
 internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers peers)
 {
@@ -36,7 +37,7 @@ internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers
         core.ClockRatio = OwnRatio(others.Select(one => one.Clock));
         logged = others.ToDictionary(one => one.Member.Id, one => Log(one.Member, one.Clock));
 
-        // A sole voter first gives the other members the time to be heard.
+        // A sole voter first gives the other members time to be heard, before it relies on its own date.
         bool mayBeAlone = others.Length == 0 || now - began > context.Settings.Channels.SilenceLimit;
         if (mayBeAlone && Array.TrueForAll(others, one => one.Member.Role != MemberRole.Voter))
         {
@@ -46,7 +47,10 @@ internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers
         LogDate();
     }
 
-    /// <summary>How many times as fast as most others this clock runs; 1 within the margin. One other clock proves nothing.</summary>
+    /// <summary>
+    /// Returns how many times as fast this member's clock runs as most of the others, or 1 if it is within the margin.
+    /// At least two other clocks must be slower, because one alone proves nothing.
+    /// </summary>
     internal static double OwnRatio(IEnumerable<ClockReading> others)
     {
         ClockRate[] measured = [.. others.Select(one => one.Rate).OfType<ClockRate>()];
@@ -99,7 +103,7 @@ internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers
     {
         context.Date.LogChange(log);
 
-        // At a start, the third member may be heard a moment after the second.
+        // Wait until a leader is known, because at a start the third member may be heard a moment after the second.
         bool disagree = context.Dates.Disagree && !core.Leader.IsNone;
         if (disagree && !disagreed)
         {

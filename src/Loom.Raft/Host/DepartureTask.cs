@@ -6,15 +6,20 @@ using Loom.Raft.Topology;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// The leader's side of <see cref="Leaving"/> (E14). Members that stop ask again and again. The loop decides by
-/// <see cref="Departures"/>, and the next request gets that decision.
-/// <code>request: u64 member id. response: u8 DepartureState | the reason, UTF-8</code>
+/// The leader's side of <see cref="Leaving"/>: it moves the vote of a member that wants to stop (rule E14). That member
+/// repeats its request. The loop decides with <see cref="Departures"/>, and the next request gets the decision.
+/// <code>
+/// request: u64 member id      response: u8 DepartureState | the reason, UTF-8
+/// </code>
 /// </summary>
 internal sealed class DepartureTask
 {
     public const string Topic = "loom.leave";
 
-    /// <summary>A member responds to heartbeats while it closes (N5). It gets no vote for so long after its last request.</summary>
+    /// <summary>
+    /// The nanoseconds after a member's last request during which it is not given a vote. It still responds to
+    /// heartbeats while it closes, so it would look healthy (rule N5).
+    /// </summary>
     private const long Closing = 5_000_000_000;
 
     private static readonly (DepartureState, string) Undecided = (
@@ -25,16 +30,19 @@ internal sealed class DepartureTask
     private readonly SortedDictionary<MemberId, Request> requests = [];
     private readonly Func<long> now;
 
-    /// <summary>It serves the topic for as long as the member lives.</summary>
+    /// <summary>Registers the handler for the requests, which stays for the life of the member.</summary>
     public DepartureTask(MemberRpc rpc, Func<long> now)
     {
         this.now = now;
         _ = rpc.Handle(Topic, (request, _) => ValueTask.FromResult(Respond(request.Span)));
     }
 
-    /// <summary>On the loop. What to propose now, or null.</summary>
-    /// <param name="settled">The configuration in force. Null: this member does not lead, or a change is under way.</param>
-    /// <param name="members">What the leader sees of the members.</param>
+    /// <summary>
+    /// Decides the pending requests, and returns the change to propose now, or null. The loop calls it.
+    /// </summary>
+    /// <param name="settled">The configuration in force, or null if this member does not lead or a change is in
+    /// progress.</param>
+    /// <param name="members">The health of the members as the leader sees it.</param>
     public ProposedChange? Tick(ConfigurationAt? settled, MemberHealth members)
     {
         lock (requests)
@@ -49,7 +57,7 @@ internal sealed class DepartureTask
                 requests.Where(one => !one.Value.IsOver).Select(one => (one.Key, one.Value.FirstAt))
             );
 
-            // While votes move, each voter stays: the joint configuration may need it.
+            // While votes are being moved, each voter must stay, because the joint configuration may need it.
             foreach ((MemberId id, Request request) in requests)
             {
                 request.Decision =
@@ -86,7 +94,9 @@ internal sealed class DepartureTask
 
         public long LastAt { get; set; }
 
-        /// <summary>The member was told to stop. If it starts again, this request moves no vote of it.</summary>
+        /// <summary>
+        /// True once the member was told that it may stop. If it starts again, this old request must not move its vote.
+        /// </summary>
         public bool IsOver { get; set; }
 
         public (DepartureState State, string Reason) Decision { get; set; } = Undecided;

@@ -7,13 +7,14 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Looks once a second whether the files of this member still exist (L12). A process can write and flush a deleted file
-/// without any error. So after a clean-up script has deleted "*.log", the member would acknowledge writes that no restart finds.
+/// Checks once a second that this member's files still exist (rule L12). A process can write and flush a deleted file
+/// without any error. So after a clean-up script has deleted "*.log", the member would acknowledge writes that no
+/// restart finds.
 /// </summary>
 /// <remarks>
-/// Deleted segments are replaced by a <see cref="LogRenewal"/>. If the directory has lost the files that say whose it is,
-/// it may be unmounted or meant to be gone, so nothing is written there. The member then acknowledges nothing more, but it
-/// keeps running, because its memory and its open files may be the last copy.
+/// Deleted segments are replaced by a <see cref="LogRenewal"/>. If the directory has lost its identity or its synced
+/// end, it may be unmounted or deleted on purpose, so nothing is written there. The member then acknowledges nothing
+/// more, but it keeps running, because its memory and its open files may be the last copy.
 /// </remarks>
 internal sealed class DirectoryWatch(HostContext context, RunningReplica running)
 {
@@ -26,7 +27,7 @@ internal sealed class DirectoryWatch(HostContext context, RunningReplica running
     private readonly Signal stopping = new();
     private Task? renewal;
 
-    /// <summary>It has a thread of its own, because a look at a sick disk may hang.</summary>
+    /// <summary>Starts the checks. They have their own thread, because a call to a failing disk may hang.</summary>
     public void Start()
     {
         context.MayCheckpoint = () => MissingEssential() is null;
@@ -46,7 +47,7 @@ internal sealed class DirectoryWatch(HostContext context, RunningReplica running
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The process may have run out of file descriptors. A disk that has failed shows at the next flush.
+                // The process may have run out of file descriptors. If the disk has failed, the next flush shows it.
             }
         }
     }

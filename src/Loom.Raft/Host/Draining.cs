@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// The first part of closing (N5), while the loop still runs: no new calls, another leader, a moment for the calls that
-/// run.
+/// The first part of closing a member, while the loop still runs (rule N5). It stops accepting calls, transfers
+/// leadership, and waits briefly for the running calls.
 /// </summary>
 internal static class Draining
 {
@@ -37,7 +37,7 @@ internal static class Draining
             Call<bool> call = calls.Transfers.Rent();
             TransferRequest request = new(MemberId.None, context.Now() + TransferLimit, call);
             context.Inbox.Post(new TransferRequested(request));
-            // The loop responds at that time; only if the loop itself hangs does the wait end before the response.
+            // The loop responds by the request's deadline. This longer timeout matters only if the loop itself hangs.
             _ = await call
                 .Task.AsTask()
                 .WaitAsync(TimeSpan.FromTicks((TransferLimit + TransferLimit / 10) / 100))

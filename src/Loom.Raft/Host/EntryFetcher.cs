@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Fetches the entries that the log of a running member cannot read (L11): from what is intact in its own files, then
-/// from the others. One fetch runs at a time, on a thread of its own.
+/// Fetches copies of entries that the log of a running member cannot read (rule L11). It first looks for intact records
+/// in the member's own files, and then asks the other members. One fetch runs at a time, on a thread of its own.
 /// </summary>
 internal sealed class EntryFetcher(HostContext context, RunningReplica running)
 {
@@ -16,10 +16,12 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
 
     private readonly LogThrottle line = new();
 
-    // Not before this time, in ns. While a fetch runs, it is long.MaxValue.
+    // The earliest time for the next fetch, in nanoseconds. It is long.MaxValue while a fetch runs.
     private long nextAt;
 
-    /// <summary>On the loop, after each step.</summary>
+    /// <summary>
+    /// Starts a fetch if the log has found damage and a fetch is due. The loop calls it after each step.
+    /// </summary>
     public void Tick(long now)
     {
         if (running.Log.Damage is not { } damage || now < Volatile.Read(ref nextAt))
@@ -36,7 +38,11 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
         context.NewThread("loom log repair", () => Fetch(damage, others)).UnsafeStart();
     }
 
-    /// <summary>A full response may lack the first entry, which the read waits for. Null: the source did not respond.</summary>
+    /// <summary>
+    /// Asks one source for the damaged entries. A response of max size may lack the first entry, for which the read
+    /// waits, so that entry is then requested separately.
+    /// </summary>
+    /// <returns>The copies, or null if the source did not respond.</returns>
     private static LogCopies? Ask(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)
     {
         LogCopies? all = source(damage.Wanted);

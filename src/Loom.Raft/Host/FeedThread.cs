@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// The one thread that feeds all observers of a member (O6). It starts with the first observer.
-/// Other threads only leave it work, and never wait for it.
+/// The one thread that sends entries and snapshots to all observers of a member. It starts with the first observer.
+/// Other threads only post work to it, and never wait for it, so no observer can slow the member down (rule O6).
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The thread disposes of the poller when it ends.")]
 internal sealed class FeedThread(HostContext context, FeedSource source)
@@ -19,7 +19,7 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
 
     private readonly object gate = new();
 
-    // Bounded by what each link may have under way.
+    // The posted work. It is bounded by what each link may have in progress.
     private List<Action> posted = [];
     private List<Action> spare = [];
     private volatile SocketPoller? poller;
@@ -29,18 +29,21 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
     private Thread? thread;
     private bool isClosed;
 
-    /// <summary>How many observers the member feeds.</summary>
+    /// <summary>The number of observers that this member feeds.</summary>
     public int Observers => observers;
 
     /// <inheritdoc cref="FeedSource.Clocks"/>
     public IReadOnlyList<Model.ObserverClock> Clocks => source.Clocks;
 
-    /// <summary>The newest feature level that all of them speak. One that has just left may be between two sources.</summary>
+    /// <summary>
+    /// The newest feature level that all observers speak, or int.MaxValue if there are none. An observer still counts
+    /// for 10 s after it has left, because it may be switching sources.
+    /// </summary>
     public int Level => context.Now() < Volatile.Read(ref levelUntil) ? level : int.MaxValue;
 
     public void Wake() => poller?.Wake();
 
-    /// <summary>False: the thread has ended, and the work is dropped.</summary>
+    /// <summary>Queues work for this thread. Returns false, and drops the work, if the feed is closed.</summary>
     public bool Post(Action work)
     {
         lock (gate)
@@ -57,7 +60,10 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         return true;
     }
 
-    /// <summary>False: the caller keeps the wire.</summary>
+    /// <summary>
+    /// Takes over an observer's connection, and starts the thread if necessary. If it returns false, the caller still
+    /// owns the wire.
+    /// </summary>
     public bool TryAdd(ChannelWire wire, PeerHello observer)
     {
         try
@@ -82,7 +88,9 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         }
     }
 
-    /// <summary>The observers take other sources. No further one is fed. Never waits.</summary>
+    /// <summary>
+    /// Disconnects all observers, which then choose other sources, and accepts no new ones. It does not wait.
+    /// </summary>
     public void Close()
     {
         lock (gate)
@@ -93,7 +101,10 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         Wake();
     }
 
-    /// <summary>After <see cref="Close"/>. False: a capture is still being read, so the machine must stay open.</summary>
+    /// <summary>
+    /// Waits for the thread to end after <see cref="Close"/>. Returns false if it is still reading a capture, so the
+    /// state machine must stay open.
+    /// </summary>
     public bool Join(TimeSpan limit) => thread?.Join(limit) != false;
 
     private void Run()
@@ -119,7 +130,7 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         }
     }
 
-    /// <summary>False: no further work will come.</summary>
+    /// <summary>Runs the posted work. Returns false if the feed is closed, so no more work will come.</summary>
     private bool RunPosted()
     {
         bool goesOn;

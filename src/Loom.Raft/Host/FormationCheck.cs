@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Asks the application whether an empty cluster may form (N6), and asks again after each refusal. A member that joins a
-/// cluster never gets here. One thread at a time.
+/// Asks the application whether an empty cluster may form, and asks again after each refusal. That keeps members whose
+/// disks were all lost from silently starting an empty cluster (rule N6). A member that joins an existing cluster never
+/// asks. One thread at a time uses it.
 /// </summary>
 internal sealed class FormationCheck(HostContext context) : IDisposable
 {
@@ -16,10 +17,13 @@ internal sealed class FormationCheck(HostContext context) : IDisposable
     private Task<string?>? running;
     private long againAt = long.MinValue;
 
-    /// <summary>The last refusal; null: there was none, or the cluster may form by now.</summary>
+    /// <summary>The reason for the last refusal, or null if there was none or the cluster may now form.</summary>
     public string? Obstacle { get; private set; }
 
-    /// <summary>Begins a check that is due, and reports one that has ended. True: one is running.</summary>
+    /// <summary>
+    /// Starts a check if one is due, or reports the result of one that has ended. Returns true while a check is
+    /// running.
+    /// </summary>
     public bool Advance(ClusterFormation formation)
     {
         if (running is { IsCompleted: true } ended)

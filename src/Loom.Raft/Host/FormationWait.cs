@@ -1,18 +1,19 @@
 namespace Loom.Raft.Host;
 
-/// <summary>Holds the calls that come before the cluster has formed and this member has opened its state.</summary>
+/// <summary>Makes calls wait that arrive before the cluster has formed and this member has opened its state.</summary>
 internal sealed class FormationWait(RaftHost host, RaftNodeOptions options)
 {
-    /// <summary>Calls that may wait (P5); one more is refused.</summary>
+    /// <summary>The max number of waiting calls. A further call is refused (rule P5).</summary>
     public const int MaxCalls = 4096;
 
     private int calls;
 
-    /// <summary>
-    /// As in a formed cluster calls wait three election timeouts for a leader, here they wait as long for the cluster
-    /// (N5), after the time in which an empty directory listens (N6). Once it has formed they wait anew, as long as a request may take:
-    /// this member opens its state, and that ends by itself.
-    /// </summary>
+    /// <summary>Completes when this member can take calls, and throws if that takes too long.</summary>
+    /// <remarks>
+    /// A call waits three election timeouts for the cluster, as it would for a leader (rule N5), plus the time for
+    /// which an empty directory listens first (rule N6). Once the cluster has formed, the call may wait for one more
+    /// request timeout, because the member is then only opening its state, which ends by itself.
+    /// </remarks>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
         if (host.IsFormed)

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// What all threads of a member share from the first moment to the last: settings, clock, logs, and the loop's inbox.
+/// What all threads of a member share for its whole life: the settings, the clock, the loggers and the loop's inbox.
 /// </summary>
 internal sealed class HostContext
 {
@@ -38,20 +38,22 @@ internal sealed class HostContext
 
     public AgreedDate Date { get; }
 
-    /// <summary>Finds the agreed date on a member. An observer has it from its source.</summary>
+    /// <summary>
+    /// Finds the cluster's agreed date on a member. An observer gets that date from its source instead.
+    /// </summary>
     public MemberDates Dates { get; }
 
     public ILogger Log => Settings.Log;
 
-    /// <summary>For what peers say and cause.</summary>
+    /// <summary>A rate-limited logger, for lines that peers can cause.</summary>
     public ILogger PeerLog { get; }
 
-    /// <summary>Wakes the loop.</summary>
+    /// <summary>The signal that wakes the loop's thread.</summary>
     public Signal Wake { get; } = new();
 
     public Inbox Inbox { get; }
 
-    /// <summary>Who runs the loop.</summary>
+    /// <summary>Decides which thread runs the loop.</summary>
     public LoopTurn Turn { get; }
 
     public CallQueue Writes { get; }
@@ -60,20 +62,28 @@ internal sealed class HostContext
 
     public RaftMetrics Metrics { get; }
 
-    /// <summary>The applier's. Other threads only ask it for owners.</summary>
+    /// <summary>
+    /// The table of sessions. It belongs to the applier, and other threads only ask it for the owner of a session.
+    /// </summary>
     public SessionTable Sessions { get; } = new();
 
-    /// <summary>Checkpoints are to follow each other without a pause, because a <see cref="LogRenewal"/> waits for them.</summary>
+    /// <summary>
+    /// True while checkpoints must follow each other without a pause, because a <see cref="LogRenewal"/> waits for
+    /// them.
+    /// </summary>
     public bool WantsCheckpoints
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>It is false if the data directory is gone. A checkpoint would then fail, and end what may be the last copy (L12).</summary>
+    /// <summary>
+    /// Returns false if the data directory is gone. A checkpoint would then fail and end the member, whose memory may
+    /// be the last copy of the data (rule L12).
+    /// </summary>
     public Func<bool> MayCheckpoint { get; set; } = static () => true;
 
-    /// <summary>The loop ends as soon as it sees this.</summary>
+    /// <summary>True once the member is closing. The loop ends as soon as it sees this.</summary>
     public bool IsStopping => isStopping;
 
     public void Stop()
@@ -82,7 +92,7 @@ internal sealed class HostContext
         Wake.Set();
     }
 
-    /// <summary>A thread whose failure ends the member, never the process.</summary>
+    /// <summary>Creates a background thread whose exception fails the member, and never ends the process.</summary>
     public Thread NewThread(string name, Action run) =>
         new(() =>
         {
@@ -100,7 +110,7 @@ internal sealed class HostContext
             Name = name,
         };
 
-    /// <summary>False: it failed, and the log says why.</summary>
+    /// <summary>Runs a closing action. If it throws, this logs the error and returns false.</summary>
     public bool TryClose(string what, Action close)
     {
         try

@@ -7,7 +7,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
 
-/// <summary>Asks the <see cref="LeaderPlacement"/> while this member leads, and hands leadership over where it says so.</summary>
+/// <summary>
+/// Asks <see cref="LeaderPlacement"/> whether another voter would be a better leader than this one, and if so starts
+/// the transfer.
+/// </summary>
 internal sealed class LeaderPlacementTask(HostContext context, RunningReplica running, MemberHealth members)
 {
     private readonly LeaderPlacement placement = new(
@@ -17,7 +20,7 @@ internal sealed class LeaderPlacementTask(HostContext context, RunningReplica ru
         members
     );
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>Forgets all observations, because this member does not lead.</summary>
     public void Rest() => placement.Forget();
 
     public void Tick()

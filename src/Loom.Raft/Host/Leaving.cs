@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// What a member with <see cref="RaftNodeOptions.LeaveOnStop"/> does before it closes (E14): it tells the leader, and
-/// serves until its vote has moved. A standby tells the leader too, so that it gets no vote in its last moment.
+/// Gives a member's vote away before it stops, if <see cref="RaftNodeOptions.LeaveOnStop"/> is set (rule E14). The
+/// member tells the leader, and keeps serving until its vote has moved to a standby. A standby that stops tells the
+/// leader too, so that it is not given a vote at the last moment.
 /// </summary>
 internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc rpc)
 {
@@ -17,14 +18,20 @@ internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc 
 
     private bool hasVoted;
 
-    /// <summary>It has had a vote since it began to stop. Until the move is committed, an election may need that vote.</summary>
+    /// <summary>
+    /// Returns whether this member has had a vote at any time since it began to stop. Until the move is committed, an
+    /// election may need that vote.
+    /// </summary>
     private bool HasVoted()
     {
         Configuration cluster = board.Configuration;
         return hasVoted |= cluster.Voters.Concat(cluster.OutgoingVoters).Contains(board.Status.MemberId);
     }
 
-    /// <summary>Ends within the request timeout, and never throws. Whatever the outcome, the member may close then.</summary>
+    /// <summary>
+    /// Asks the leader until it has decided, and logs the outcome. It ends within the request timeout and never throws.
+    /// The member may close afterwards, whatever the outcome.
+    /// </summary>
     public async Task RunAsync()
     {
         (DepartureState state, string reason) = await AskUntilDecidedAsync().ConfigureAwait(false);
@@ -59,7 +66,8 @@ internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc 
         {
             RaftNodeStatus status = board.Status;
 
-            // Without a quorum a voter stays: the others may need it for the next election.
+            // Without a quorum only a non-voter gives up. A voter stays, because the others may need it for the next
+            // election.
             if ((!HasVoted() && status.NoQuorum) || status.Failure is not null)
             {
                 return (DepartureState.KeepsVote, status.Failure ?? "it hears no leader with a quorum");
@@ -80,7 +88,10 @@ internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc 
         return (DepartureState.Waits, $"after {OptionText.Duration(limit)}, {reason}");
     }
 
-    /// <summary>A leader that hangs is replaced within two election timeouts, so one request waits for only one.</summary>
+    /// <summary>
+    /// Sends one request to the leader. It waits for only one election timeout, because a leader that hangs is replaced
+    /// within two.
+    /// </summary>
     private async Task<(DepartureState State, string Reason)> AskAsync(RaftNodeStatus status, TimeSpan left)
     {
         byte[] request = new byte[sizeof(ulong)];

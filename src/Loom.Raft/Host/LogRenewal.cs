@@ -4,19 +4,22 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Replaces all files of the log while the member runs (L12). That erases old entries from the disk, and it repairs a log
-/// whose files were deleted.
+/// Replaces all files of the log while the member runs (rule L12). That erases old entries from the disk, and it
+/// repairs a log whose files were deleted.
 /// </summary>
 /// <remarks>
-/// The log goes on in a new segment. Checkpoints then follow each other until the log can be cut behind the old segments,
-/// which are deleted or filled with zeros.
+/// The log continues in a new segment. Checkpoints then follow each other until the log no longer needs the old
+/// segments, which are deleted or filled with zeros.
 /// </remarks>
 internal sealed class LogRenewal(HostContext context, DurableLog log, LogWriterThread writer)
 {
     private TaskCompletionSource? requested;
     private TaskCompletionSource? running;
 
-    /// <summary>Completes when a renewal has ended that began after this call. Any thread may call it.</summary>
+    /// <summary>
+    /// Requests a renewal. The task completes when a renewal that started after this call has ended. Any thread may
+    /// call it.
+    /// </summary>
     public Task RequestAsync()
     {
         TaskCompletionSource own = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,7 +28,9 @@ internal sealed class LogRenewal(HostContext context, DurableLog log, LogWriterT
         return done;
     }
 
-    /// <summary>The loop calls it after each step.</summary>
+    /// <summary>
+    /// Starts a requested renewal, or checks whether the running one has ended. The loop calls it after each step.
+    /// </summary>
     public void Tick()
     {
         if (running is null)

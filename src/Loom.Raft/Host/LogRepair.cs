@@ -5,21 +5,27 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Gathers the entries of a damaged log at the start (L11). It needs no leader and no quorum, so all members may do it at
-/// once. Meanwhile the member gives its own intact entries to the others, and takes no part in consensus.
+/// Collects copies of the lost entries of a damaged log while the member starts (rule L11). It needs no leader and no
+/// quorum, so all members can repair their logs at the same time. Meanwhile the member gives its own intact entries to
+/// the others, and takes no part in consensus.
 /// </summary>
 /// <param name="context">What the member's threads share.</param>
-/// <param name="peers">Show the directory under its own id.</param>
-/// <param name="damaged">The log.</param>
-/// <param name="damage">What the open has met first.</param>
+/// <param name="peers">The connections, on which the member uses its directory's own id.</param>
+/// <param name="damaged">The damaged log.</param>
+/// <param name="damage">The first damage that opening the log has found.</param>
 internal sealed class LogRepair(HostContext context, MemberPeers peers, DamagedLog damaged, CorruptionException damage)
 {
     private const long RoundInterval = 250_000_000;
 
-    /// <summary>Null: the log can be written anew. Otherwise why the directory must give way to an empty one (E1).</summary>
-    /// <param name="wait">Waits a moment. It throws if the member stops.</param>
-    /// <param name="cancellationToken">Ends a call.</param>
-    /// <exception cref="CorruptionException">A member that may have a copy does not respond, or there is no other member.</exception>
+    /// <summary>Asks the other members until the log can be repaired, or until there is no point in waiting.</summary>
+    /// <param name="wait">Waits for a moment, and throws if the member stops.</param>
+    /// <param name="cancellationToken">Cancels a call to another member.</param>
+    /// <returns>
+    /// Null if the log can be rewritten. Otherwise, the reason why the directory must be replaced by an empty one
+    /// (rule E1).
+    /// </returns>
+    /// <exception cref="CorruptionException">A member that may have a copy does not respond, or there is no other
+    /// member.</exception>
     public CorruptionException? Gather(Action wait, CancellationToken cancellationToken)
     {
         context.Log.LogWarning(
@@ -34,7 +40,8 @@ internal sealed class LogRepair(HostContext context, MemberPeers peers, DamagedL
             long waited = context.Now() - began;
             string[] silent = AskAll(cancellationToken);
 
-            // A copy is better than a higher base, which the checkpoint before the newest may not reach.
+            // Wait for all members even if the log is already repairable. A copy is better than a higher base, which
+            // the checkpoint before the newest may not reach.
             bool hasHeardAll = silent.Length == 0 || waited > 5 * election;
             if (damaged.IsRepairable && hasHeardAll)
             {
@@ -65,7 +72,9 @@ internal sealed class LogRepair(HostContext context, MemberPeers peers, DamagedL
             damaged.WholeAfter
         );
 
-    /// <summary>Returns the names of the members that did not respond.</summary>
+    /// <summary>
+    /// Asks each other member for the missing entries. Returns the names of those that did not respond.
+    /// </summary>
     private string[] AskAll(CancellationToken cancellationToken) =>
         [
             .. peers

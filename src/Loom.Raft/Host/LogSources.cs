@@ -4,10 +4,10 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Host;
 
-/// <summary>The logs of the other members, as sources of entries that are damaged here (L11). A call blocks its thread.</summary>
+/// <summary>Fetches entries that are damaged here from the logs of other members (rule L11).</summary>
 internal static class LogSources
 {
-    /// <summary>Null: the member did not respond.</summary>
+    /// <summary>Asks one member for entries, and blocks until it responds. Returns null if it does not.</summary>
     public static LogCopies? Call(
         PeerTransport transport,
         MemberId member,

@@ -6,13 +6,15 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Writes and flushes one batch at a time (N1). The loop takes the batch and lends it here; the completion goes back
-/// through the inbox.
-/// A second thread prepares segments ahead, so that zero-filling never stands between an append and its flush (L2).
+/// The thread that writes and flushes the log, one batch at a time, so that the loop never waits for the disk
+/// (rule N1). The loop hands it a batch, and the completion comes back through the inbox.
 /// </summary>
+/// <remarks>
+/// A second thread prepares spare segments, so that filling them with zeros does not delay a flush (rule L2).
+/// </remarks>
 internal sealed class LogWriterThread
 {
-    /// <summary>How often a batch is tried again for which there was no space (S6).</summary>
+    /// <summary>The nanoseconds between two attempts to write a batch for which there was no space (rule S6).</summary>
     private const long SpaceRetry = 100_000_000;
 
     private readonly DurableLog log;
@@ -32,7 +34,9 @@ internal sealed class LogWriterThread
         preparer = context.NewThread("loom log ahead", Prepare);
     }
 
-    /// <summary>While this is set, no batch is written, and so none is acknowledged. Any thread may set it.</summary>
+    /// <summary>
+    /// While this is true, no batch is written, and so no entry is acknowledged. Any thread may set it.
+    /// </summary>
     public bool IsHeld
     {
         get => Volatile.Read(ref field);
@@ -47,14 +51,18 @@ internal sealed class LogWriterThread
         preparer.Start();
     }
 
-    /// <summary>Loop thread; only when no batch is out.</summary>
+    /// <summary>
+    /// Hands a batch to the thread. The loop calls it, and only after the previous batch has completed.
+    /// </summary>
     public void Give(LogBatch batch)
     {
         Volatile.Write(ref next, batch);
         work.Set();
     }
 
-    /// <summary>Finishes the batch that is out and ends.</summary>
+    /// <summary>
+    /// Lets the current batch finish, and ends both threads. Returns false if they did not end in time.
+    /// </summary>
     public bool Stop(TimeSpan limit)
     {
         stopping = true;
@@ -91,8 +99,7 @@ internal sealed class LogWriterThread
             }
             catch (IOException e)
             {
-                // The first error ends this member's life (L1). The replica reports it, and the write is not tried
-                // again.
+                // The first error ends this member (rule L1). The replica reports it, and the write is not retried.
                 error = e;
             }
             context.Turn.Bring(new LogBatchCompleted(batch.Sequence, error));
@@ -128,8 +135,8 @@ internal sealed class LogWriterThread
     }
 
     /// <summary>
-    /// A full disk is a pause, not an end: nothing was written, nothing is acknowledged, and the batch waits. Closing
-    /// ends the wait; what was not written is then not in the log.
+    /// Writes a batch, and retries while the disk is full. Nothing is written or acknowledged meanwhile, so a full disk
+    /// only pauses the member. If the member closes first, the batch never enters the log.
     /// </summary>
     private void WriteWhenThereIsSpace(LogBatch batch)
     {
@@ -165,7 +172,8 @@ internal sealed class LogWriterThread
             {
                 continue;
             }
-            // Each batch wakes this thread then, and none of them brings space.
+            // Sleep without the signal while space is short. Each batch would wake this thread, and none of them frees
+            // space.
             if (log.IsShortOfSpace)
             {
                 Thread.Sleep((int)(SpaceRetry / 1_000_000));

@@ -5,15 +5,19 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Whose turn it is to run the loop: one thread at a time. A thread of this member that brings news takes the turn if it
-/// is free. To wake the loop's own thread for each flush, message and applied batch would cost more than the steps
-/// themselves.
-/// The loop's thread comes in by time, for callers, and when there is much to do.
+/// Decides which thread runs the next step of the loop. Only the thread that holds the turn may do so, so the core
+/// needs no locks.
 /// </summary>
+/// <remarks>
+/// To wake the loop's own thread for each flush, message and applied batch would cost more than the steps themselves.
+/// So a thread that has just added an event takes the turn if it is free, and runs the step itself. The loop's own
+/// thread runs steps when a timer is due, for callers, and when there is much to do (rule N1).
+/// </remarks>
 internal sealed class LoopTurn(Signal wake, Inbox inbox)
 {
     /// <summary>
-    /// Steps that a receiving thread runs in a row. Then the loop's thread goes on, and the other one reads again.
+    /// The max number of steps that a receiving thread runs in a row. Then the loop's thread takes over, so that the
+    /// receiving thread can read its socket again.
     /// </summary>
     public const int MostSteps = 4;
 
@@ -25,15 +29,17 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     private volatile bool isWanted;
     private volatile Exception? failure;
 
-    /// <summary>When the next step is due by time; the step writes it. ns.</summary>
+    /// <summary>
+    /// The monotonic time at which the next step is due even without an event, in nanoseconds. Each step sets it.
+    /// </summary>
     public long DueAt
     {
         get => Volatile.Read(ref dueAt);
         set => Volatile.Write(ref dueAt, value);
     }
 
-    /// <summary>The loop's thread: from now on others may run it, too.</summary>
-    /// <param name="all">Takes all that waits.</param>
+    /// <summary>Allows other threads to run steps from now on. The loop's thread calls it.</summary>
+    /// <param name="all">Runs one step, which takes all waiting events.</param>
     public void Open(Action all)
     {
         step = all;
@@ -42,7 +48,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     }
 
     /// <summary>
-    /// News of a thread that works for the loop. It runs one step at most, because that may bring its next work.
+    /// Adds an event from a thread that works for the loop, such as the log writer, and runs a step if the turn is
+    /// free. It runs at most one, because that step may hand this thread its next work.
     /// </summary>
     public void Bring(ReplicaEvent happened)
     {
@@ -50,8 +57,11 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
         Run(most: 1);
     }
 
-    /// <summary>A thread that has just brought news, and holds no lock.</summary>
-    /// <param name="most">How many steps it may run. What is left is for the loop's thread.</param>
+    /// <summary>
+    /// Runs steps on the calling thread while events wait and the turn is free. The caller has just added an event, and
+    /// must hold no lock.
+    /// </summary>
+    /// <param name="most">The max number of steps. The loop's thread is woken for the rest.</param>
     public void Run(int most)
     {
         if (!isOpen)
@@ -59,7 +69,7 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
             wake.Set();
             return;
         }
-        // The thread that has the turn looks for news after giving it back, so none is left lying.
+        // If the turn is taken, its holder checks the inbox after releasing it, so no event is overlooked.
         for (int steps = 0; inbox.HasNews; steps++)
         {
             if (steps == most || isWanted)
@@ -79,8 +89,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
         }
     }
 
-    /// <summary>The loop's thread: returns when a step is due, or when something was left for it.</summary>
-    /// <returns>Since when it should have been awake, in ns.</returns>
+    /// <summary>Blocks the loop's thread until a step is due, or another thread has left work for it.</summary>
+    /// <returns>The time at which the thread should have woken, in nanoseconds.</returns>
     public long Sleep(Func<long> now)
     {
         long asleep = now(),
@@ -94,7 +104,10 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
         return Math.Max(due, asleep);
     }
 
-    /// <summary>The loop's thread: one step, also where there is no news, because time has passed.</summary>
+    /// <summary>
+    /// Waits for the turn and runs one step, even without an event, because time has passed. The loop's thread calls
+    /// it.
+    /// </summary>
     public void RunOwn(Action own)
     {
         TakeOwn();
@@ -102,14 +115,19 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
         Release();
     }
 
-    /// <summary>The loop's thread: no other thread runs it any more.</summary>
+    /// <summary>
+    /// Takes the turn for good, so that no other thread runs a step any more. The loop's thread calls it.
+    /// </summary>
     public void Close()
     {
         isOpen = false;
         TakeOwn();
     }
 
-    /// <summary>False: it failed. The turn is not given back, and the loop's thread ends the member.</summary>
+    /// <summary>
+    /// Runs a step, and returns false if it threw. The turn is then not released, and the loop's thread ends the
+    /// member.
+    /// </summary>
     private bool TryStep()
     {
         try
@@ -141,6 +159,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
 
     private bool TryTake() => Interlocked.CompareExchange(ref taken, 1, 0) == 0;
 
-    /// <summary>A full fence: what is read after it was not there when the turn was still taken.</summary>
+    /// <summary>
+    /// Releases the turn with a full fence, so that the check of the inbox afterwards cannot move before the release.
+    /// </summary>
     private void Release() => Interlocked.Exchange(ref taken, 0);
 }

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
 
-/// <summary>Tells the log, the callers and the other members that this one has failed.</summary>
+/// <summary>
+/// Reports that this member has failed: to the logger, to callers through the status, and to the other members by
+/// closing the connections.
+/// </summary>
 internal static class MemberFailure
 {
     public static void Tell(Exception failure, StatusBoard board, MemberPeers peers, ILogger log)
@@ -15,7 +18,7 @@ internal static class MemberFailure
         }
         else if (failure is RaftException { Code: RaftErrorCode.Stopped })
         {
-            // The member has decided to end, and the text says why. A stack trace would look like a fault of Loom.
+            // The member has decided to stop, and the message says why. A stack trace would look like a bug in Loom.
             log.LogCritical(
                 RaftEvents.MemberFailed,
                 "This member acknowledges nothing more: {Reason}",
@@ -32,8 +35,9 @@ internal static class MemberFailure
             log.LogCritical(RaftEvents.MemberFailed, failure, "This member has failed and acknowledges nothing more");
         }
         board.Fail(failure);
-        // The others shall not wait for a silent leader: broken connections and a closed port tell them at once (E2).
-        // Dispose waits for these threads. The loop does not.
+        // The others should not have to wait for a silent leader. Broken connections and a closed port tell them at
+        // once (rule E2). Close does not wait for the transport's threads, because the loop must not. Dispose does that
+        // later.
         peers.Transport.Close();
     }
 }

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// What the other members see of this one, and its connections with them. It shows the directory as it was found: when
-/// another directory takes its place, another object takes the place of this one.
+/// Holds this member's connections to the others, and the identity that it presents to them. It reflects the data
+/// directory as it was when this object was created. When the directory gets another identity, a new object replaces
+/// this one.
 /// </summary>
 internal sealed class MemberPeers
 {
@@ -18,7 +19,7 @@ internal sealed class MemberPeers
     private readonly MemberDirectory directory;
     private readonly Member self;
 
-    /// <summary>Binds the listening addresses. Nothing runs before the transport is started.</summary>
+    /// <summary>Binds the listening addresses. Nothing runs until the transport is started.</summary>
     /// <exception cref="RaftException">CannotOpen: an address or a flag cannot be used.</exception>
     public MemberPeers(
         HostContext context,
@@ -56,7 +57,7 @@ internal sealed class MemberPeers
         Transport = OpenTransport(events);
     }
 
-    /// <summary>The members as the directory or the flags list them.</summary>
+    /// <summary>The members as the directory, or else the flags, listed them when this object was created.</summary>
     public Configuration Configuration { get; }
 
     public string Datacenter => self.Datacenter;
@@ -65,11 +66,11 @@ internal sealed class MemberPeers
 
     public PeerTransport Transport { get; }
 
-    /// <summary>The directory knows of no other member: none can stand in for what it lacks.</summary>
+    /// <summary>True if the directory knows of no other member, so none can supply what it lacks.</summary>
     public bool IsAlone { get; }
 
     /// <summary>
-    /// Other members can reach this one. A cluster of one may do without a port; then it takes no further member.
+    /// True if this member listens on a peer port. A cluster of one member needs none, but then cannot add members.
     /// </summary>
     public bool HasPort => Listened.Count > 0;
 
@@ -79,8 +80,8 @@ internal sealed class MemberPeers
             ? listed.PeerUrls
         : self.PeerUrls;
 
-    /// <summary>Connects to those whom the formation knows now.</summary>
-    /// <param name="keepFormer">Connections with other members stay; false: they end.</param>
+    /// <summary>Connects to the members that <see cref="Formation"/> knows now.</summary>
+    /// <param name="keepFormer">True to keep the connections to former members, and false to close them.</param>
     public void Reconcile(bool keepFormer)
     {
         if (HasPort)
@@ -94,7 +95,9 @@ internal sealed class MemberPeers
         }
     }
 
-    /// <summary>This member and those whose pings it hears, as bits by position.</summary>
+    /// <summary>
+    /// Returns this member and the members whose pings it receives, as one bit for each position in the configuration.
+    /// </summary>
     public ulong Heard(Configuration configuration)
     {
         ulong heard = 0;
@@ -106,7 +109,9 @@ internal sealed class MemberPeers
         return heard;
     }
 
-    /// <summary>Adds what the connections know, and how far a snapshot is on its way in.</summary>
+    /// <summary>
+    /// Returns the status with the state of each connection, and with the progress of an incoming snapshot.
+    /// </summary>
     public RaftNodeStatus Complete(RaftNodeStatus status, Configuration configuration, SnapshotProgress? snapshot) =>
         status with
         {
@@ -137,7 +142,7 @@ internal sealed class MemberPeers
     private LocalMemberState StandingOf(LogSummary? log)
     {
         RaftNodeOptions options = context.Options;
-        // A restored directory has its list, as one that has agreed to a proposal: the flags count no more.
+        // A restored directory has its own list of members, like one with a proposal, so the flags no longer count.
         bool joinOnly =
             options.JoinOnly
             && !directory.Identity.IsFormed
@@ -176,8 +181,8 @@ internal sealed class MemberPeers
     }
 
     /// <summary>
-    /// A newcomer, and a member that was removed, is in no configuration: what its flags say of it is what it says of
-    /// itself.
+    /// Describes this member from its flags. A newcomer or a removed member is in no configuration, so it has no other
+    /// source.
     /// </summary>
     private Member SelfByFlags(MemberIdentity identity) =>
         context.Options.InitialCluster.FirstOrDefault(m => m.Name == identity.Name) is { } listed
@@ -194,14 +199,18 @@ internal sealed class MemberPeers
                 $"The configuration in {directory.Path} does not hold the member {identity.Name} ({identity.Id}) that the directory belongs to, and InitialCluster does not list it: start it with the list of the cluster."
             );
 
-    /// <summary>Who added a member may have left its name and its datacenter to its flags.</summary>
+    /// <summary>
+    /// Returns whether the configuration has a member's name and datacenter. The operator who added the member may have
+    /// left both to its flags.
+    /// </summary>
     private static bool IsDescribed(Member member) => member is { Name.Length: > 0, Datacenter.Length: > 0 };
 
     private bool IsListed(string name) => context.Options.InitialCluster.Any(m => m.Name == name);
 
     /// <summary>
-    /// A used directory ignores its list, with the datacenter in it: it may have been added with another one. Without a
-    /// list the setting was meant.
+    /// Checks the datacenter option against the cluster's record. A difference that comes from the list of members is
+    /// only logged, because a used directory ignores that list, and may have been added with another datacenter.
+    /// Otherwise the option was set on purpose, and the start fails.
     /// </summary>
     private void CheckDatacenter()
     {

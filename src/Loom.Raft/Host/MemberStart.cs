@@ -9,11 +9,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
 
-/// <summary>
-/// How this process becomes a member (E1, N5). A formed member asks the others whether its directory is still what they
-/// know of it; an empty one forms the cluster with them, or joins the one that has formed without it. Either way ends
-/// in a log, and the log in a <see cref="RunningReplica"/>.
-/// </summary>
+/// <summary>Takes a process from its data directory to a running member (rules E1 and N5).</summary>
+/// <remarks>
+/// A formed member first asks the others whether its directory is as up to date as they remember. An empty directory
+/// forms the cluster with the others, or joins the one that has formed without it. A damaged log is repaired, or the
+/// directory is replaced. Each path ends with an open log, from which a <see cref="RunningReplica"/> is built.
+/// </remarks>
 internal sealed class MemberStart : IDisposable
 {
     private const long TickInterval = 50_000_000;
@@ -28,13 +29,14 @@ internal sealed class MemberStart : IDisposable
     private long formedAt;
     private long listenUntil;
 
-    /// <summary>The log that was found or made, and that no replica has yet.</summary>
+    /// <summary>The log that was opened or created, until a replica takes it over.</summary>
     private RecoveredLog? found;
 
     /// <summary>
-    /// Opens what can be refused at once: directory, identity, log, address. Nothing runs before <see cref="Resume"/>.
+    /// Opens all that can fail at once: the directory, the identity, the log and the listening address. Nothing runs
+    /// until <see cref="Resume"/>.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen or Corruption; the message says what to do.</exception>
+    /// <exception cref="RaftException">CannotOpen or Corruption. The message says what to do.</exception>
     public MemberStart(HostContext context, IReplicatedStateMachine machine, IPeerEvents events)
     {
         (this.context, log, this.machine, this.events) = (context, context.Log, machine, events);
@@ -59,15 +61,20 @@ internal sealed class MemberStart : IDisposable
         }
     }
 
-    /// <summary>How far the log that was found here was known to be committed; 0: none was found.</summary>
+    /// <summary>
+    /// The index up to which the log was known to be committed at this start, or 0 if there was no log.
+    /// </summary>
     public long RecoveredCommit { get; }
 
     public StatusBoard Board { get; }
 
-    /// <summary>The token of the cluster, as the directory has it.</summary>
+    /// <summary>The cluster token that is stored in the directory.</summary>
     public string Token => directory.Identity.Token;
 
-    /// <summary>How long an empty directory listens before it decides anything (N6), in ns.</summary>
+    /// <summary>
+    /// How long an empty directory listens for an existing cluster before it decides anything, in nanoseconds
+    /// (rule N6).
+    /// </summary>
     public long ListenTime => context.Settings.ListenTime?.Ticks * 100 ?? context.Settings.Channels.CallLimit;
 
     private bool IsListedAlone => context.Options.InitialCluster.Count <= 1;
@@ -75,17 +82,17 @@ internal sealed class MemberStart : IDisposable
     public MemberPeers Peers => peers;
 
     /// <summary>
-    /// When this member learned that its cluster has formed, and began to open its state; 0: it has not, or it was
-    /// formed at the start.
+    /// The time at which this member learned that its cluster has formed, and began to open its state. It is 0 before
+    /// that, and if the member was already formed when it started.
     /// </summary>
     public long FormedAt => Interlocked.Read(ref formedAt);
 
-    /// <summary>
-    /// Lets the others speak to this member. Returns the replica if it belongs to a cluster already; null: the cluster
-    /// has yet to form, and <see cref="AwaitCluster"/> waits for it.
-    /// </summary>
-    /// <exception cref="RaftException">Corruption: the directory is damaged or out of date, and the others cannot do
-    /// without it now.</exception>
+    /// <summary>Opens the peer port, and brings up the replica if the member already belongs to a cluster.</summary>
+    /// <returns>
+    /// The replica, or null if the cluster has yet to form. <see cref="AwaitCluster"/> then waits for that.
+    /// </returns>
+    /// <exception cref="RaftException">Corruption: the directory is damaged or out of date, and the other members
+    /// cannot do without it now.</exception>
     public RunningReplica? Resume(CancellationToken cancellationToken)
     {
         OpenPort();
@@ -108,13 +115,16 @@ internal sealed class MemberStart : IDisposable
         return found is { } confirmed ? Open(confirmed) : null;
     }
 
-    /// <summary>Loop thread. Returns once the cluster has formed; null: the member closes before that.</summary>
+    /// <summary>
+    /// Blocks the loop's thread until this member has formed or joined a cluster. Returns the replica, or null if the
+    /// member closes first.
+    /// </summary>
     public RunningReplica? AwaitCluster()
     {
         string? said = null;
         while (!context.IsStopping)
         {
-            // The loop does not take events yet, and a failure must not wait for it.
+            // The loop does not take events yet, so look for a failure here.
             if (context.Inbox.Failure() is { } failure)
             {
                 ExceptionDispatchInfo.Throw(failure);
@@ -134,7 +144,8 @@ internal sealed class MemberStart : IDisposable
             }
             if (formation.Wanted is { } proposal)
             {
-                // On disk first, then said, and said to all at once: that is the second step of formation (E1).
+                // Flush the proposal first, and only then announce it, to all members at once. That starts the second
+                // step of formation (rule E1).
                 directory.Propose(proposal);
                 formation.Hold(proposal);
                 peers.Transport.Redial();
@@ -150,11 +161,15 @@ internal sealed class MemberStart : IDisposable
         return null;
     }
 
-    /// <summary>The other end of <see cref="LogSources"/>. Any thread.</summary>
+    /// <summary>
+    /// Answers another member's request for copies of entries (<see cref="LogSources"/>). Any thread may call it.
+    /// </summary>
     public byte[] RespondWithEntries(ReadOnlySpan<byte> request) =>
         directory.FindEntries(WantedEntries.Decode(request)).Encode();
 
-    /// <summary>Closes the directory. Last, when no thread of this member writes in it any more.</summary>
+    /// <summary>
+    /// Closes and unlocks the directory. Call it last, when no thread of this member writes there any more.
+    /// </summary>
     public void Dispose()
     {
         if (found is { } unused)
@@ -171,7 +186,10 @@ internal sealed class MemberStart : IDisposable
         return new ReplicaOpening(context, directory, peers, Board, machine).Open(from);
     }
 
-    /// <summary>Where no configuration of the log has a copy, the options say where the others are.</summary>
+    /// <summary>
+    /// Summarizes a damaged log for the handshake. If none of its configurations is intact, the options say where the
+    /// other members are.
+    /// </summary>
     private LogSummary? SummaryOf(DamagedLog? damaged) =>
         damaged is null
             ? null
@@ -183,7 +201,10 @@ internal sealed class MemberStart : IDisposable
                 damaged.State.LastIndex
             );
 
-    /// <summary>Ends with an open log, or with a directory that must not be used.</summary>
+    /// <summary>
+    /// Repairs a damaged log. Afterwards either the log is open, or the directory counts as damaged and must not be
+    /// used.
+    /// </summary>
     private void RepairLog(DamagedLog damaged, CorruptionException met, CancellationToken cancellationToken)
     {
         bool knewMembers = damaged.Configurations.Count == damaged.State.Configurations.Count;
@@ -205,7 +226,8 @@ internal sealed class MemberStart : IDisposable
         {
             directory.Suspect(directory.MayRejoin ? lacking : throw lacking);
         }
-        // Otherwise the connections stay: the others may be repairing their logs over them.
+        // If nothing that the others see has changed, keep the connections. They may be repairing their own logs over
+        // them.
         if (found is null || !knewMembers)
         {
             IntroduceAnew(found);
@@ -213,8 +235,9 @@ internal sealed class MemberStart : IDisposable
     }
 
     /// <summary>
-    /// A cluster of one forms before the open returns: what is wrong with it is the caller's to see, not the log's. But
-    /// its flags may be those of a first member whose cluster has grown since (N6).
+    /// Forms a cluster of one member before the open returns, so that the caller gets any error, and not only the
+    /// logger. It listens first, because its flags may be those of a first member whose cluster has grown since
+    /// (rule N6).
     /// </summary>
     private void FormAlone(CancellationToken cancellationToken)
     {
@@ -224,7 +247,7 @@ internal sealed class MemberStart : IDisposable
         }
         if (!peers.HasPort && check.Obstacle is { } obstacle)
         {
-            // No cluster can call this member, so it has nothing to wait for.
+            // Without a port no cluster can call this member, so there is nothing to wait for.
             throw RaftException.CannotOpen($"This member forms no cluster: {obstacle}.");
         }
         if (peers.Formation.Decided is { } decided)
@@ -234,9 +257,9 @@ internal sealed class MemberStart : IDisposable
     }
 
     /// <summary>
-    /// Before a formed member takes part it has told every other voter what its directory holds, and none remembers
-    /// more of it; a voter that cannot be heard has an election timeout to speak. Only then the machine is opened: a
-    /// directory that is given up is given up whole.
+    /// Tells each other voter what this directory holds, and gives the directory up if one of them remembers more. A
+    /// voter that is not heard gets one election timeout to respond. The state machine is opened only afterwards, so
+    /// that a directory is always given up as a whole.
     /// </summary>
     private void AskTheOthers(CancellationToken cancellationToken)
     {
@@ -265,11 +288,11 @@ internal sealed class MemberStart : IDisposable
         GiveUp(what);
     }
 
-    /// <summary>Another member remembers more of this directory than it holds.</summary>
+    /// <summary>Gives up this directory, because another member remembers more of it than it holds.</summary>
     private void GiveUp(string what)
     {
-        // Written down, for it may take many starts until the others can do without this directory, and each of them
-        // raises its counter: an old copy would soon be ahead of what they remember.
+        // Record it on disk. It may take many starts until the others can do without this directory, and each start
+        // raises its counter. So an old copy would soon be ahead of what they remember.
         directory.MarkForgotten(what);
         CorruptionException outOfDate = ForgottenMark.OutOfDate(directory.Path, what);
         if (!directory.MayRejoin)
@@ -281,8 +304,8 @@ internal sealed class MemberStart : IDisposable
     }
 
     /// <summary>
-    /// The directory cannot be used: once the others have shown that they can do without it, it is put aside and an
-    /// empty one joins under a new id (E1).
+    /// Replaces a directory that cannot be used. Once the other members have shown that they can do without it, it is
+    /// set aside, and an empty one joins under a new id (rule E1).
     /// </summary>
     private RecoveredLog StartOver(CorruptionException damage, CancellationToken cancellationToken)
     {
@@ -319,15 +342,18 @@ internal sealed class MemberStart : IDisposable
     }
 
     /// <summary>
-    /// A cluster that has a leader needs no recovery, which would begin a second one. Members that refuse this one do
-    /// not tell it whether they have one.
+    /// Returns the advice to consider a recovery, unless the cluster may have a leader, because a recovery would then
+    /// start a second cluster. Members that refuse this one do not say whether they have a leader.
     /// </summary>
     private string RecoveryAdvice() =>
         peers.Formation.HeardOfLeader || peers.Formation.IsRefused
             ? ""
             : $" The members that it does not hear may be working: look on their machines. Only if a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
 
-    /// <summary>Acts on what a directory without a cluster has heard. True: members may still be about to call.</summary>
+    /// <summary>
+    /// Acts on what a directory without a cluster has heard so far. Returns true while it must keep listening, because
+    /// members may still call.
+    /// </summary>
     private bool Listen()
     {
         if (peers.Formation.LearnedToken is { } token)
@@ -335,7 +361,7 @@ internal sealed class MemberStart : IDisposable
             directory.TakeToken(token);
             IntroduceAnew(null);
         }
-        // A member that has responded may have named voters that the list lacks.
+        // A member that has responded may have named voters that are not in our list.
         if (peers.Formation.Guide is not null)
         {
             peers.Reconcile(keepFormer: false);
@@ -391,7 +417,8 @@ internal sealed class MemberStart : IDisposable
     }
 
     /// <summary>
-    /// The cluster has formed without this directory (E1): from now on it has the id under which it will be taken in.
+    /// Joins a cluster that has formed without this directory. The directory takes the id under which the cluster will
+    /// admit it (rule E1).
     /// </summary>
     private RecoveredLog Join(JoinDecision decision)
     {
@@ -407,7 +434,10 @@ internal sealed class MemberStart : IDisposable
         return made;
     }
 
-    /// <summary>The others see the directory as it is now. The port must be free before it is bound again.</summary>
+    /// <summary>
+    /// Restarts the transport, so that the others see the directory's current identity. The old transport is disposed
+    /// first, because the port must be free before it is bound again.
+    /// </summary>
     private void IntroduceAnew(RecoveredLog? made)
     {
         peers.Transport.Dispose();

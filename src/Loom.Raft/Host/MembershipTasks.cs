@@ -10,13 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// What the loop does for the members while the replica runs (E1, E4): tells the door who may come in, writes down what
-/// is to be remembered of the others, and, as the leader, takes newcomers in.
+/// The loop's recurring work on membership (rules E1 and E4). It tells the handshake's checks who may connect, and
+/// stores what must be remembered about the other members. On the leader, it also proposes the changes that admit
+/// newcomers and move votes.
 /// </summary>
 /// <param name="context">What all parts of the host share.</param>
-/// <param name="running">The replica.</param>
+/// <param name="running">The running replica.</param>
 /// <param name="autopilot">Moves the votes of lost members.</param>
-/// <param name="rpc">Hears of the members that stop.</param>
+/// <param name="rpc">Receives the requests of members that want to stop.</param>
 internal sealed class MembershipTasks(
     HostContext context,
     RunningReplica running,
@@ -27,8 +28,8 @@ internal sealed class MembershipTasks(
     private const long ImproveInterval = 250_000_000;
 
     /// <summary>
-    /// A member that leaves keeps its connections for so long, in ns: it may have asked for that itself, and wait for
-    /// the response.
+    /// The nanoseconds for which a removed member keeps its connections. It may have asked for its own removal, and be
+    /// waiting for the response.
     /// </summary>
     private const long Farewell = 500_000_000;
 
@@ -50,7 +51,7 @@ internal sealed class MembershipTasks(
     private long partAt = long.MaxValue;
     private volatile bool writingPeers;
 
-    /// <summary>Every turn of the loop.</summary>
+    /// <summary>Does the work that is due. The loop calls it after each step.</summary>
     public void Run(long at)
     {
         if (at >= improveAt)
@@ -60,7 +61,10 @@ internal sealed class MembershipTasks(
         LookAround(at);
     }
 
-    /// <summary>Who may come in, what the next hello says, and what the others are known to hold.</summary>
+    /// <summary>
+    /// Passes the core's current state to the code that checks handshakes: who may connect, what the next hello says,
+    /// and how much of the log each peer is known to hold.
+    /// </summary>
     public void Tell(Configuration configuration)
     {
         ConfigurationAt newest = core.Configurations[^1];
@@ -68,7 +72,7 @@ internal sealed class MembershipTasks(
         if (newest != adopted || committed != adoptedIsCommitted)
         {
             (adopted, adoptedIsCommitted) = (newest, committed);
-            // What was heard before may be of a member that has only now become one.
+            // Something that was heard earlier may be about a member that has only now entered the configuration.
             improvedVersion = -1;
             foreach (MemberId unfit in formation.Adopt(core.Configurations, core.Commit))
             {
@@ -76,7 +80,7 @@ internal sealed class MembershipTasks(
             }
             if (committed)
             {
-                // A member that has just been pinned may come in now (E1).
+                // A member whose directory has just been recorded (pinned) may now connect (rule E1).
                 running.Peers.Transport.Redial();
                 NoteLevel(newest.Configuration.FeatureLevel);
             }
@@ -86,7 +90,7 @@ internal sealed class MembershipTasks(
         formation.Report(core.NoQuorum(context.Now()) ? MemberId.None : core.Leader, running.Log.LastIndex);
         if (!announcesLineage && running.Applier.Lineage is { FormedAt: not 0 } lineage)
         {
-            // Only a cluster that has had a leader takes the place of another (H4).
+            // Only a cluster that has had a leader replaces another one (rule H4).
             announcesLineage = true;
             formation.Announce(lineage.Earlier);
         }
@@ -131,7 +135,10 @@ internal sealed class MembershipTasks(
         }
     }
 
-    /// <summary>What the transport's threads have noticed.</summary>
+    /// <summary>
+    /// Acts on what the transport's threads have learned from handshakes: changed peers, and reasons why this member
+    /// must stop.
+    /// </summary>
     private void LookAround(long at)
     {
         if (formation.TargetsVersion is var version && version != targetsVersion)
@@ -169,7 +176,10 @@ internal sealed class MembershipTasks(
         }
     }
 
-    /// <summary>On a thread of its own: it flushes, and the loop must not wait for that.</summary>
+    /// <summary>
+    /// Stores what is remembered about the peers. It runs on its own thread, because the loop must not wait for the
+    /// flush.
+    /// </summary>
     private void WritePeers(byte[] peers)
     {
         try
@@ -178,8 +188,8 @@ internal sealed class MembershipTasks(
         }
         catch (IOException e)
         {
-            // What is not remembered is only not noticed; whether the disk still serves is for the log to find out
-            // (L1).
+            // Without this file the member only detects fewer old copies. If the disk has failed, the log will notice
+            // (rule L1).
             log.LogWarning(
                 RaftEvents.PeerMemoryNotWritten,
                 "What is known of the other members' starts could not be written: {Reason}",
@@ -191,8 +201,9 @@ internal sealed class MembershipTasks(
     }
 
     /// <summary>
-    /// The leader writes down what was heard of members (a standby's incarnation, changed client URLs: N5), takes
-    /// newcomers in, puts them in their predecessors' places (E1), and moves the votes of members that are lost (E7) or stop (E14).
+    /// On the leader, proposes the next membership change, if one is needed. It moves the votes of members that stop
+    /// (rule E14) or are lost (rule E7), admits newcomers, and puts them in their predecessors' places (rule E1). It
+    /// also records what handshakes have revealed, such as a standby's incarnation or new client URLs (rule N5).
     /// </summary>
     private void Improve(long at)
     {
@@ -231,7 +242,10 @@ internal sealed class MembershipTasks(
         }
     }
 
-    /// <summary>Only a confirmed leader knows that no earlier leader's change is still under way.</summary>
+    /// <summary>
+    /// Returns the change that moves the vote of a stopping member, or null. It waits until the leader has committed an
+    /// entry of its own term, because only then can no earlier leader's change be in progress.
+    /// </summary>
     private ProposedChange? Depart() =>
         departures.Tick(
             core.IsConfirmed && AutopilotTask.IsSettled(core) && !core.Configuration.IsJoint

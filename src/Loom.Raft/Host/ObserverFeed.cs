@@ -8,10 +8,15 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Host;
 
-/// <summary>Admits observers to a member, and lets the member work for the thread that feeds them.</summary>
+/// <summary>
+/// Connects observers to a member. It decides whether an observer is admitted, and passes the reads, writes and
+/// captures of the <see cref="FeedThread"/> to the member's loop.
+/// </summary>
 internal sealed class ObserverFeed : IObserverGate, IFeedMember
 {
-    /// <summary>A further observer is refused, and takes another source.</summary>
+    /// <summary>
+    /// The max number of observers of one member. A further observer is refused, and chooses another source.
+    /// </summary>
     public const int MostObservers = 1024;
 
     private readonly ReplicaHost host;
@@ -41,7 +46,7 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
 
     public bool IsBusy => host.IsBusy;
 
-    /// <summary>The applier's thread.</summary>
+    /// <summary>Passes newly applied entries on to the observers. The applier's thread calls it.</summary>
     public void Applied(IReadOnlyList<Entry> entries, UInt128 hash)
     {
         Tail.Add(entries, hash);
@@ -65,7 +70,7 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
             return new(verdict, reason, untold);
         }
 
-        // An observer that is refused here still learns of the other members.
+        // An observer that is refused here still learns who the other members are.
         string? obstacle =
             theirs.Channel == ChannelKind.ObserverRpc ? null
             : status.NoQuorum || status.IsCutOff ? "it has no quorum"

@@ -10,8 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// One observer in this process, from its opening to its closing. It has no log, no identity on disk and no port.
-/// A failure of any thread ends the observer, never the process.
+/// Runs one observer in this process, from opening to closing. An observer is a replica that a member feeds with
+/// committed entries. It has no log, no identity on disk and no port. A failure of any thread ends the observer, and
+/// never the process.
 /// </summary>
 internal sealed class ObserverHost : RaftHost
 {
@@ -79,7 +80,10 @@ internal sealed class ObserverHost : RaftHost
         follower.Start();
     }
 
-    /// <summary>An observer holds no lease. Its next round of reads may use that of its source, if that covers the whole state (O4).</summary>
+    /// <summary>
+    /// Returns null, because an observer holds no read lease. The call allows its next round of reads to use its
+    /// source's lease, if that lease covers the whole state (rule O4).
+    /// </summary>
     public override ReadLease? TakeReadLease(string scope = "")
     {
         hasReaders = true;
@@ -135,7 +139,10 @@ internal sealed class ObserverHost : RaftHost
             MaxProposalBytes = settings.Options.MaxProposalBytes,
         };
 
-    /// <summary>The machine must know its cluster, so the first source opens it.</summary>
+    /// <summary>
+    /// Opens the state machine when the first source is found, because the state machine must be told the id of its
+    /// cluster.
+    /// </summary>
     private void Open(ulong clusterId)
     {
         if (FormedAt == 0)
@@ -168,13 +175,13 @@ internal sealed class ObserverHost : RaftHost
         }
         catch (Exception e)
         {
-            // The core never throws, so this is a bug of the host.
+            // The core never throws, so this is a bug in the host.
             Fail(e);
             Calls.FailAll(CallErrors.Failed(e, WriteOutcome.Unknown), CallErrors.Failed(e, WriteOutcome.NotApplied));
         }
     }
 
-    /// <summary>On the thread whose turn it is.</summary>
+    /// <summary>Runs one step, on whichever thread holds the turn.</summary>
     private void Step()
     {
         List<ReplicaEvent> events = Context.Inbox.TakeAll(spare);
@@ -197,7 +204,10 @@ internal sealed class ObserverHost : RaftHost
         Context.Turn.DueAt = Math.Min(effects.NextWake, now + LongestSleep);
     }
 
-    /// <summary>The source sends entries, and no write gets through it. Another member may have a better link to the leader.</summary>
+    /// <summary>
+    /// Leaves a source that sends entries, but through which no write reaches the leader. Another member may have a
+    /// better link.
+    /// </summary>
     private void LeaveStalledSource(long now)
     {
         if (now >= leaveAgainAt && core.Wait is { Cause: StallCause.LinkToLeader } wait && now >= wait.OverdueAt)
@@ -217,7 +227,10 @@ internal sealed class ObserverHost : RaftHost
         }
     }
 
-    /// <summary>Before any caller has its result: a caller that reads the status finds its own write in it.</summary>
+    /// <summary>
+    /// Publishes the status. That happens before any caller gets its result, so that a caller finds its own write in
+    /// the status.
+    /// </summary>
     private void Publish(ReplicaEffects effects)
     {
         if (effects.Failure is { } failure && !Board.HasFailed)

@@ -1,18 +1,23 @@
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Finds out whether the observers can follow a feature level (O7). They are in no configuration, so each member is
-/// asked for the level of its own.
+/// Finds out whether all observers support a feature level, before the cluster raises it (rule O7). Observers are in no
+/// configuration, so each member is asked about those that it feeds.
 /// </summary>
 internal static class ObserverLevel
 {
     private const string Topic = "loom.observer-level";
 
-    /// <summary>Tells other members the newest level that all observers of this member speak.</summary>
+    /// <summary>
+    /// Registers the handler that tells other members the newest level that all of this member's observers speak.
+    /// </summary>
     public static void Serve(MemberRpc rpc, Func<int> level) =>
         _ = rpc.Handle(Topic, (_, _) => ValueTask.FromResult(new[] { (byte)Math.Min(byte.MaxValue, level()) }));
 
-    /// <summary>Why the cluster must stay below this level, with the way out; null: all observers can follow.</summary>
+    /// <summary>
+    /// Returns why the cluster must stay below this level and what to do about it, or null if all observers support the
+    /// level.
+    /// </summary>
     public static async Task<string?> ObstacleAsync(
         MemberRpc rpc,
         int level,

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Calls the application's logger on a thread of its own (N1). A logger is code of the application, and may block on a
-/// full pipe or a dead log server. On the consensus loop, that would stop the member.
+/// Calls the application's logger on a thread of its own. A logger is the application's code, and may block on a full
+/// pipe or a dead log server. On the consensus loop, that would stop the member (rule N1).
 /// </summary>
 /// <remarks>
 /// A caller waits up to 50 ms for its line, so that lines normally appear before what they announce, and the last line
@@ -30,7 +30,10 @@ internal sealed class QueuedLog(ILogger host) : ILogger
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    /// <summary>It does not ask the host's logger, which may be blocked. That logger filters each line itself.</summary>
+    /// <summary>
+    /// Returns whether a level may be logged, without asking the application's logger, which may be blocked. That
+    /// logger still filters each line itself.
+    /// </summary>
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information || wantsDebug;
 
     public void Log<TState>(
@@ -123,7 +126,10 @@ internal sealed class QueuedLog(ILogger host) : ILogger
         }
     }
 
-    /// <summary>Returns null after a second without a line. The thread then ends, so nothing needs to be disposed of.</summary>
+    /// <summary>
+    /// Returns the next line to write, or null after a second without one. The thread then ends, so this class needs no
+    /// Dispose.
+    /// </summary>
     private Action? Next()
     {
         lock (lines)

@@ -6,7 +6,11 @@ using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Host;
 
-/// <summary>What <c>RaftNode</c> holds: a member or an observer. Both have a loop, which takes calls from an inbox.</summary>
+/// <summary>
+/// The base of a running member (<see cref="ReplicaHost"/>) and a running observer (<see cref="ObserverHost"/>). Both
+/// have a loop that takes events from an inbox. This class turns the calls of <c>RaftNode</c> into such events, and
+/// returns tasks that complete when the loop has the results.
+/// </summary>
 internal abstract class RaftHost(HostSettings settings) : IDisposable
 {
     private long closeBy;
@@ -21,16 +25,18 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
 
     public AgreedDate Date => Context.Date;
 
-    /// <summary>What keeps this replica from its cluster, or null.</summary>
+    /// <summary>The reason why this replica has not reached its cluster, or null if there is none.</summary>
     public abstract string? Problem { get; }
 
-    /// <summary>It has opened its state, and takes calls.</summary>
+    /// <summary>True once the replica has opened its state and takes calls.</summary>
     public abstract bool IsFormed { get; }
 
-    /// <summary>Null: an observer is between two histories.</summary>
+    /// <summary>
+    /// The history to which the applied state belongs, or null while an observer is switching to another history.
+    /// </summary>
     public abstract Lineage? Lineage { get; }
 
-    /// <summary>Null until the cluster has formed, and on an observer.</summary>
+    /// <summary>The timings of recent entries. It is null until the cluster has formed, and on an observer.</summary>
     public virtual EntryHistory? History => null;
 
     /// <inheritdoc cref="MemberStart.FormedAt"/>
@@ -45,7 +51,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <inheritdoc cref="MemberStart.RecoveredCommit"/>
     public virtual long RecoveredCommit => 0;
 
-    /// <summary>When a call that begins now has waited too long, in ns.</summary>
+    /// <summary>The monotonic time at which a call that starts now times out, in nanoseconds.</summary>
     public long Deadline => Now + (Context.Options.RequestTimeout.Ticks * 100);
 
     protected HostContext Context { get; } = new(settings);
@@ -58,31 +64,40 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>Starts the threads.</summary>
     public abstract void Start(CancellationToken cancellationToken);
 
-    /// <summary>The read lease of this replica, if it is valid now. The read must have begun before this call (G4).</summary>
+    /// <summary>
+    /// Returns this replica's read lease if it is valid now, or null. The read must have started before this call
+    /// (rule G4).
+    /// </summary>
     public abstract ReadLease? TakeReadLease(string scope = "");
 
-    /// <summary>Status with what the connections know.</summary>
+    /// <summary>Returns the replica's status, including the state of its connections.</summary>
     public abstract RaftNodeStatus Status();
 
-    /// <summary>Gives the vote away, if the options ask for that. Calls are still served meanwhile.</summary>
+    /// <summary>Gives this member's vote away, if the options ask for that. Calls are still served meanwhile.</summary>
     public virtual Task LeaveAsync() => Task.CompletedTask;
 
-    /// <summary>An observer has no log, so it has nothing to renew.</summary>
+    /// <summary>
+    /// Replaces all files of the log (<see cref="LogRenewal"/>). On an observer, which has no log, it does nothing.
+    /// </summary>
     public virtual Task RenewLogAsync() => Task.CompletedTask;
 
-    /// <summary>Stops new calls, and waits a moment for those that run.</summary>
+    /// <summary>Stops accepting calls, and waits briefly for the running ones.</summary>
     public abstract Task DrainAsync();
 
-    /// <summary>Ends the threads and closes the files. Blocks; safe after a partial start.</summary>
+    /// <summary>
+    /// Ends the threads and closes the files. It blocks, and is safe to call after a start that has failed halfway.
+    /// </summary>
     public abstract void Dispose();
 
-    /// <summary>False: the inbox is full, or closed.</summary>
+    /// <summary>Adds a caller's event to the inbox. Returns false if the inbox is full or closed.</summary>
     public bool TryPost(ReplicaEvent happened) => Context.Inbox.TryPost(happened, 0);
 
     /// <inheritdoc cref="TryPost"/>
     public bool TryWrite(CallerEvent write, long bytes) => Context.Writes.TryEnter(write, bytes);
 
-    /// <summary>A write with an entry of its own.</summary>
+    /// <summary>
+    /// Proposes a write that gets a log entry of its own. The task completes when this replica has applied it.
+    /// </summary>
     public ValueTask<ProposalResult> Propose(
         ProposalBody body,
         bool isReserved,
@@ -98,7 +113,9 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
         CancellationToken cancellationToken
     ) => Propose(write, new() { History = history }, isReserved, null, cancellationToken);
 
-    /// <summary>For a call that the inbox did not take: the inbox is full, or the member has stopped.</summary>
+    /// <summary>
+    /// Returns the error for a call that the inbox has refused: Overloaded if it is full, and Stopped if it is closed.
+    /// </summary>
     public RaftException Refusal() =>
         CallErrors.Of(
             Context.Inbox.IsClosed ? RaftErrorCode.Stopped : RaftErrorCode.Overloaded,
@@ -107,13 +124,19 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
 
     public void Post(ReplicaEvent happened) => Context.Inbox.Post(happened);
 
-    /// <summary>A barrier by a lease that the caller has taken.</summary>
+    /// <summary>
+    /// Completes when this replica has applied the index that a read lease requires, and returns that index. If it is
+    /// applied already, the loop is not involved.
+    /// </summary>
     public ValueTask<long> ReadBarrier(ReadLease lease, CancellationToken cancellationToken) =>
         lease.Index <= lease.Applied && !cancellationToken.IsCancellationRequested
             ? new(lease.Index)
             : ReadBarrier((lease.Term, lease.Index), cancellationToken);
 
-    /// <param name="leased">The entry that a read lease has named; default: the leader is asked.</param>
+    /// <summary>
+    /// Completes when this replica has applied all that a linearizable read must see, and returns that index.
+    /// </summary>
+    /// <param name="leased">The entry that a read lease requires, or the default to ask the leader.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
     public ValueTask<long> ReadBarrier((long Term, long Index) leased, CancellationToken cancellationToken)
     {
@@ -139,7 +162,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
         return task;
     }
 
-    /// <summary>Posts the event when the token fires.</summary>
+    /// <summary>Arranges for an event to be posted when the token is cancelled.</summary>
     public CancellationTokenRegistration Abandoning(ReplicaEvent abandoned, CancellationToken token) =>
         token.UnsafeRegister(
             static state =>
@@ -150,7 +173,10 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
             (this, abandoned)
         );
 
-    /// <summary>The bytes are either in <paramref name="shared"/> or in <paramref name="body"/>.</summary>
+    /// <summary>
+    /// Proposes a write. If it may share an entry, its bytes are in <paramref name="shared"/>, and otherwise in
+    /// <paramref name="body"/>.
+    /// </summary>
     private ValueTask<ProposalResult> Propose(
         ReadOnlySpan<byte> shared,
         ProposalBody body,
@@ -188,7 +214,8 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
             }
         }
 
-        // The token may have fired before the event named the request. The barrier keeps both sides from missing the other.
+        // The token may have fired before the event knew its request. The barrier ensures that this thread or the loop
+        // sees both.
         if (abandoned is not null)
         {
             abandoned.Name(request, part);
@@ -202,23 +229,24 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
         return task;
     }
 
-    /// <summary>Describes a wait that is overdue now, or returns null (N7).</summary>
+    /// <summary>Returns a description of the wait if it is overdue, and null otherwise (rule N7).</summary>
     /// <param name="wait">What the replica waits for.</param>
-    /// <param name="leader">The member that takes the writes of this replica.</param>
+    /// <param name="leader">The member to which this replica sends its writes.</param>
     protected string? Describe(WriteStall? wait, MemberId leader) =>
         wait is not null && Now is var now && now >= wait.OverdueAt
             ? wait.Describe(now, Board.Configuration.Find(leader)?.Label ?? "the leader")
             : null;
 
-    /// <summary>The time to close counts from now.</summary>
+    /// <summary>Starts the deadline for closing.</summary>
     protected void BeginClosing() => closeBy = Now + Context.Settings.CloseLimit;
 
     /// <summary>
-    /// What is left of the time to close; never nothing, so that a thread which only has to look up can still end.
+    /// Returns the time that is left for closing. It is at least 100 ms, so that a thread which only has to notice the
+    /// stop can still end.
     /// </summary>
     protected TimeSpan Remaining() => TimeSpan.FromTicks(Math.Max(100_000_000, closeBy - Now) / 100);
 
-    /// <summary>The loop takes nothing more, so the callers that still wait get their errors here.</summary>
+    /// <summary>Closes the inbox and fails all waiting calls, because the loop will not answer them.</summary>
     protected void CloseInbox()
     {
         Context.Inbox.Close();

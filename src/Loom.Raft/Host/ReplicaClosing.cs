@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// The last part of closing (N5), after the loop has ended: the other threads end, then state and log are flushed and
-/// closed.
+/// The last part of closing a member, after its loop has ended (rule N5). It ends the other threads, and then flushes
+/// and closes the state and the log.
 /// </summary>
 /// <param name="context">What the member's threads share.</param>
-/// <param name="running">What is closed.</param>
-/// <param name="feed">May still read a capture of the state.</param>
-/// <param name="remaining">What is left of the time to close.</param>
+/// <param name="running">The replica to close.</param>
+/// <param name="feed">The thread for observers, which may still be reading a capture of the state.</param>
+/// <param name="remaining">Returns the time that is left for closing.</param>
 internal sealed class ReplicaClosing(
     HostContext context,
     RunningReplica running,
@@ -49,7 +49,10 @@ internal sealed class ReplicaClosing(
         }
     }
 
-    /// <summary>What came for the loop after its last turn and holds something of the machine.</summary>
+    /// <summary>
+    /// Releases the captures and snapshots in events that arrived after the loop's last step, and answers their
+    /// callers.
+    /// </summary>
     public static void Abandon(HostContext context, List<ReplicaEvent> left)
     {
         foreach (ReplicaEvent one in left)
@@ -90,7 +93,8 @@ internal sealed class ReplicaClosing(
     }
 
     /// <summary>
-    /// The batch that was out when the loop ended: its completion is in the inbox, where the loop takes it no more.
+    /// Completes the batch that was being written when the loop ended. Its completion is in the inbox, which the loop
+    /// no longer reads.
     /// </summary>
     private void TakeLastBatch(List<ReplicaEvent> left)
     {
@@ -102,8 +106,8 @@ internal sealed class ReplicaClosing(
     }
 
     /// <summary>
-    /// What the last steps appended. It was not acknowledged to any caller, but a vote or an entry less to repeat is a
-    /// quicker next start.
+    /// Writes and flushes what the last steps have appended. None of it was acknowledged, so safety does not need this.
+    /// But the next start is quicker if it has fewer votes and entries to repeat.
     /// </summary>
     private void FlushRest()
     {

@@ -12,11 +12,14 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// One member in this process, from its opening to its closing. Its loop thread waits until the cluster has formed
-/// (<see cref="MemberStart"/>), and then runs the replica (<see cref="ReplicaLoop"/>).
-/// A failure of any thread ends the replica, never the process: it is in <see cref="RaftNodeStatus.Failure"/> and every
-/// caller is told.
+/// Runs one member in this process, from opening to closing. Its loop thread first waits until the cluster has formed
+/// (<see cref="MemberStart"/>), and then runs the replica (<see cref="ReplicaLoop"/>). It also puts what the transport
+/// receives into the inbox.
 /// </summary>
+/// <remarks>
+/// A failure of any thread ends the replica, and never the process. The error appears in
+/// <see cref="RaftNodeStatus.Failure"/>, and every caller gets it.
+/// </remarks>
 internal sealed class ReplicaHost : RaftHost, IPeerEvents
 {
     private const int Running = 0;
@@ -31,15 +34,17 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     private readonly Thread loop;
     private readonly PeerRpc peerRpc;
 
-    /// <summary>Null until the cluster has formed and this member has opened its state.</summary>
+    /// <summary>
+    /// The running replica, or null until the cluster has formed and this member has opened its state.
+    /// </summary>
     private volatile RunningReplica? running;
     private int loopExit = Running;
 
     /// <summary>
-    /// Opens everything that can be refused now: directory, identity, log, address. Nothing runs before
-    /// <see cref="Start"/>.
+    /// Opens all that can fail at once: the directory, the identity, the log and the listening address. Nothing runs
+    /// until <see cref="Start"/>.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen or Corruption; the message says what to do.</exception>
+    /// <exception cref="RaftException">CannotOpen or Corruption. The message says what to do.</exception>
     public ReplicaHost(HostSettings settings, IReplicatedStateMachine machine)
         : base(settings)
     {
@@ -79,7 +84,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     public override Model.Lineage Lineage => running?.Applier.Lineage ?? Model.Lineage.Empty;
 
-    /// <summary>Null until the cluster has formed.</summary>
+    /// <summary>The timings of recent entries, or null until the cluster has formed.</summary>
     public override EntryHistory? History => running?.History;
 
     /// <inheritdoc cref="MemberStart.FormedAt"/>
@@ -95,11 +100,11 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     public override long RecoveredCommit => start.RecoveredCommit;
 
     /// <summary>
-    /// Starts the threads. A formed member asks the others first whether its directory is still what they know of it,
-    /// for an election timeout at most (E1).
+    /// Starts the threads. A formed member first asks the others whether its directory is as up to date as they
+    /// remember, and waits at most an election timeout for that (rule E1).
     /// </summary>
-    /// <exception cref="RaftException">Corruption: the directory is damaged or out of date, and the others cannot do
-    /// without it now.</exception>
+    /// <exception cref="RaftException">Corruption: the directory is damaged or out of date, and the other members
+    /// cannot do without it now.</exception>
     public override void Start(CancellationToken cancellationToken)
     {
         try
@@ -118,11 +123,14 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
     }
 
-    /// <summary>The read lease of this member, if it is valid now. The read must have begun before this call (G4).</summary>
+    /// <summary>
+    /// Returns this member's read lease if it is valid now, or null. The read must have started before this call
+    /// (rule G4).
+    /// </summary>
     public override ReadLease? TakeReadLease(string scope = "") =>
         running?.Replica.Lease.Take(scope) is { } lease && Now < lease.Until ? lease : null;
 
-    /// <summary>Status with what the connections know.</summary>
+    /// <summary>Returns the member's status, including the state of its connections and its observers.</summary>
     public override RaftNodeStatus Status()
     {
         RaftNodeStatus status = start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress);
@@ -142,7 +150,10 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         };
     }
 
-    /// <summary>A loop that runs takes a step at least once a second.</summary>
+    /// <summary>
+    /// Returns a stall if the loop has not taken a step for too long, or null. A healthy loop steps at least once a
+    /// second.
+    /// </summary>
     private WriteStall? LoopWait(RaftNodeStatus status)
     {
         long last = Board.SteppedAt;
@@ -169,7 +180,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         Post(up ? new PeerConnected(peer, kind) : new PeerDisconnected(peer, kind));
     }
 
-    // A member that still opens its state has none to give.
+    // A member that is still opening its state has no snapshot to give.
     void IPeerEvents.Serve(BulkConnection connection) => running?.Snapshots.Serve(connection);
 
     void IPeerEvents.Respond(BulkConnection connection) => Handlers.Serve(connection);
@@ -182,8 +193,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             : Task.CompletedTask;
 
     /// <summary>
-    /// Stops new calls, hands leadership over where another member can take it, and waits a moment for the calls that
-    /// run.
+    /// Stops accepting calls, transfers leadership if another member can take it, and waits briefly for the running
+    /// calls.
     /// </summary>
     public override Task DrainAsync()
     {
@@ -192,7 +203,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         return IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
     }
 
-    /// <summary>Ends the threads and closes the files. Blocks; safe after a partial start.</summary>
+    /// <summary>
+    /// Ends the threads and closes the files. It blocks, and is safe to call after a start that has failed halfway.
+    /// </summary>
     public override void Dispose()
     {
         if (!IsClosing)
@@ -208,7 +221,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         bool loopEnded = loop.ThreadState.HasFlag(ThreadState.Unstarted) || loop.Join(Remaining());
         CloseInbox();
         peerRpc.Dispose();
-        // Whatever the loop does: no other member shall take this one for alive, and its port is free for the next one.
+        // Close the transport even if the loop hangs, so that no member takes this one for alive, and the port is free
+        // for the next process.
         start.Peers.Transport.Dispose();
         PublishEnd();
         if (loopEnded || Interlocked.Exchange(ref loopExit, Abandoned) == Left)
@@ -224,7 +238,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
     }
 
-    /// <summary>The loop thread.</summary>
+    /// <summary>The body of the loop's thread.</summary>
     private void Run()
     {
         try
@@ -240,8 +254,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
         catch (Exception e)
         {
-            // The replica itself never throws; this is a bug of the host, or the start has failed. The loop has ended,
-            // so the callers get their results here.
+            // The replica itself never throws, so this is a bug in the host or a failed start. The loop has ended, so
+            // the callers must be failed here.
             MemberFailure.Tell(e, Board, start.Peers, Context.Log);
             Calls.FailAll(CallErrors.Failed(e, WriteOutcome.Unknown), CallErrors.Failed(e, WriteOutcome.NotApplied));
         }
@@ -252,7 +266,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     }
 
     /// <summary>
-    /// In this order: callers that wait for formation are woken by the publication, and then find the door open.
+    /// Makes the replica available to callers. The status is published last, because it wakes the callers that wait for
+    /// formation, and they must then find the replica.
     /// </summary>
     private void Enter(RunningReplica formed)
     {
@@ -262,20 +277,25 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         Board.Publish(formed.Replica.CaptureStatus(), formed.Replica.Core.Configuration);
     }
 
-    /// <summary>The loop's last act. If Dispose waits for it no more, it closes what only it may still use.</summary>
+    /// <summary>
+    /// Ends the loop's thread. If Dispose has given up waiting for it, this closes the files that only the loop could
+    /// still use.
+    /// </summary>
     private void LeaveLoop()
     {
         if (Interlocked.CompareExchange(ref loopExit, Left, Running) != Abandoned)
         {
             return;
         }
-        // Dispose has returned, so the other threads may have their time.
+        // Dispose has already returned, so the other threads get a new deadline.
         BeginClosing();
         Release();
         Context.Log.LogInformation(RaftEvents.LoopEndedLate, "The loop has ended late; the files are closed");
     }
 
-    /// <summary>Once; after the loop has ended, or if it never ran.</summary>
+    /// <summary>
+    /// Closes the transport, the replica and the directory. It runs once, after the loop has ended or if it never ran.
+    /// </summary>
     private void Release()
     {
         start.Peers.Transport.Dispose();

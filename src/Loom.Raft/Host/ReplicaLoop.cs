@@ -11,10 +11,14 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// The loop of a replica: it takes all that has arrived, steps once over it, and gives what comes out to the log writer,
-/// the connections, the applier and the callers. It has a thread of its own (N1), and runs on the threads that bring
-/// news, too (<see cref="LoopTurn"/>).
+/// The loop that drives a member. Each step takes all events from the inbox and passes them to
+/// <see cref="ReplicaCore"/>. It then hands the results to the log writer, the connections, the applier and the
+/// callers.
 /// </summary>
+/// <remarks>
+/// The loop has a thread of its own (rule N1), but a thread that delivers an event may run a step too
+/// (<see cref="LoopTurn"/>). Only one step runs at a time.
+/// </remarks>
 internal sealed class ReplicaLoop(HostContext context, RunningReplica running, MemberRpc rpc)
 {
     private const long StatusInterval = 100_000_000;
@@ -36,7 +40,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     private readonly LogThrottle writeStallLine = new();
     private bool isStallLogged;
 
-    /// <summary>Starts the other threads, and returns when the member closes.</summary>
+    /// <summary>Starts the other threads, and runs the loop until the member closes.</summary>
     public void Run()
     {
         running.Writer.Start();
@@ -54,8 +58,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         }
         files.Stop();
         turn.Close();
-        // The flag may have come before Closing was taken: it is that step which tells every caller what is known of
-        // its write (P3).
+        // The stop flag may have been set before the Closing event was taken. That event's step tells each caller what
+        // is known about its write, so run one more step (rule P3).
         ReplicaEffects effects = replica.Step(now(), CollectionsMarshal.AsSpan(context.Inbox.TakeAll(spare)));
         CallCompletion.GiveAll(effects);
         Discard(effects);
@@ -67,13 +71,13 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         Step();
     }
 
-    /// <summary>On the thread whose turn it is.</summary>
+    /// <summary>Runs one step, on whichever thread holds the turn.</summary>
     private void Step()
     {
         List<ReplicaEvent> events = context.Inbox.TakeAll(spare);
         long began = now();
-        // The messages that arrived come first, then the look at the clock: a paused process reads its leader's
-        // heartbeats before it doubts it.
+        // The timers come after the messages, so that a process which was paused reads its leader's heartbeats before
+        // it suspects that leader.
         events.Add(Awake.Instance);
         ReplicaEffects effects = replica.Step(began, CollectionsMarshal.AsSpan(events));
         CarryOut(effects, began);
@@ -89,7 +93,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
 
     private void CarryOut(ReplicaEffects effects, long at)
     {
-        // First what others wait for: the disk is the longest way, then the network, then the applier.
+        // Start the slowest work first: the disk, then the network, then the applier.
         if (effects.LogWork && running.Log.TakeBatch() is { } batch)
         {
             running.Writer.Give(batch);
@@ -152,7 +156,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             );
         }
         clocks.Tick(at);
-        // Before any caller has its result: a caller that reads the status finds its own write in it.
+        // Publish before any caller gets its result, so that a caller finds its own write in the status.
         Publish(effects, at);
         running.History.Tick(at);
         CallCompletion.GiveAll(effects, running.History, at);
@@ -178,7 +182,9 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         }
     }
 
-    /// <summary>Each change once: the member looks well otherwise.</summary>
+    /// <summary>
+    /// Logs when a pause for disk space starts or ends, once each. Without that, the member would look healthy.
+    /// </summary>
     private void LogPause(string what, string? before, string? now)
     {
         if (before is null && now is not null)
@@ -196,7 +202,9 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         }
     }
 
-    /// <summary>A lost quorum and a full disk have lines of their own.</summary>
+    /// <summary>
+    /// Logs when writes get stuck or resume. It skips a lost quorum and a full disk, which are logged elsewhere.
+    /// </summary>
     private void LogStall(RaftNodeStatus status, Configuration members, long at)
     {
         bool isStalled = at >= status.Wait?.OverdueAt;
@@ -246,7 +254,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     }
 
     /// <summary>
-    /// S5. In the loop's own time: nothing of the state may be served from here on, and the file that says so is small.
+    /// Tells the state machine that its state differs from the majority's (rule S5). This runs on the loop, because
+    /// nothing of that state may be served from now on, and the file that records it is small.
     /// </summary>
     private void Condemn(long index)
     {

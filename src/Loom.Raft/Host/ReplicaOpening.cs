@@ -10,8 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Opens the state that belongs to a log, and makes all parts of a replica from the two. Nothing runs yet when it
-/// returns.
+/// Opens the state that belongs to a log, and builds all parts of a replica from the two. It starts no thread.
 /// </summary>
 internal sealed class ReplicaOpening(
     HostContext context,
@@ -24,7 +23,9 @@ internal sealed class ReplicaOpening(
     private readonly MemberIdentity identity = directory.Identity;
     private readonly ulong incarnation = context.Settings.Seed | 1;
 
-    /// <summary>Takes the log over: it is closed if this fails, and so is the state.</summary>
+    /// <summary>
+    /// Builds the replica, which takes over the log. If that fails, the log and the state are closed.
+    /// </summary>
     public RunningReplica Open(RecoveredLog from)
     {
         bool isOpen = false;
@@ -48,8 +49,8 @@ internal sealed class ReplicaOpening(
     }
 
     /// <summary>
-    /// If there is no state that the log goes on from, another member has one (S4): this one keeps its id and its log,
-    /// votes, and takes a snapshot.
+    /// Opens the state from which the log continues. If there is none, the member keeps its id and its log, still
+    /// votes, and fetches a snapshot from another member (rule S4).
     /// </summary>
     private OpenedState OpenState(Applier apply, DurableLog log)
     {
@@ -70,8 +71,8 @@ internal sealed class ReplicaOpening(
     }
 
     /// <summary>
-    /// A state ahead of the log shows that the log has lost what it had promised. The machine is open already, so it is
-    /// the next start that starts over.
+    /// Checks that the state fits the log. A state that is ahead of the log shows that the log has lost acknowledged
+    /// entries. The state machine is already open, so the directory is only marked, and the next start replaces it.
     /// </summary>
     private void CheckState(OpenedState opened, DurableLog log)
     {
@@ -135,7 +136,7 @@ internal sealed class ReplicaOpening(
             },
             from.Log,
             from.HardState,
-            // What the checkpoint holds was committed (L9), whatever the hint knew.
+            // All that the checkpoint holds was committed, even if the hint is older (rule L9).
             Math.Max(from.CommitHint, opened.Index),
             from.Configurations,
             from.LastClusterTime,

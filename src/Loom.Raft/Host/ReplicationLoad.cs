@@ -1,23 +1,24 @@
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Whether this member's own replication has work, as the loop sees it: batches go to the disk close on each other, or
-/// entries wait for the disk while a batch is being flushed.
-/// A snapshot that is sent meanwhile gives way (S4). Noted by the loop, asked by the threads of transfers.
+/// Tracks whether this member's own replication is busy, so that an outgoing snapshot can slow down for it (rule S4).
+/// It is busy if batches follow each other closely, or entries wait while a batch is being flushed. The loop updates
+/// it, and the threads that send snapshots read it.
 /// </summary>
 internal sealed class ReplicationLoad(Func<long> now)
 {
-    // As long as a pace looks at: a load that is there all the time is seen in every window.
+    // How long a sign of load counts, in nanoseconds. It matches the window of the snapshot's pacing, so that a steady
+    // load is seen in every window.
     private const long Memory = 50_000_000;
 
-    // So many batches in that time are a flow; fewer are the odd write, which a transfer costs nothing.
+    // This many batches within that time count as load. Fewer are occasional writes, which a snapshot does not slow.
     private const int Flow = 4;
 
     private readonly long[] batches = new long[Flow];
     private long next;
     private long busyAt = long.MinValue / 2;
 
-    /// <summary>A batch went to the disk at that time. The loop's thread.</summary>
+    /// <summary>Notes that a batch was handed to the log writer at this time. The loop calls it.</summary>
     public void Written(long at)
     {
         ref long oldest = ref batches[next++ % Flow];
@@ -28,9 +29,9 @@ internal sealed class ReplicationLoad(Func<long> now)
         oldest = at;
     }
 
-    /// <summary>Something waited at that time. The loop's thread.</summary>
+    /// <summary>Notes that entries were waiting for the log writer at this time. The loop calls it.</summary>
     public void Queued(long at) => Volatile.Write(ref busyAt, at);
 
-    /// <summary>From any thread.</summary>
+    /// <summary>True if replication was busy within the last 50 ms. Any thread may read it.</summary>
     public bool IsHigh => now() - Volatile.Read(ref busyAt) < Memory;
 }

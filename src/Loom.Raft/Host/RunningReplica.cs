@@ -5,8 +5,8 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// All parts of a replica that runs. <see cref="MemberStart"/> returns it once each of them is there;
-/// <see cref="ReplicaLoop"/> drives them, <see cref="ReplicaClosing"/> closes them.
+/// All parts of a running replica. <see cref="MemberStart"/> returns it once they all exist, <see cref="ReplicaLoop"/>
+/// drives them, and <see cref="ReplicaClosing"/> closes them.
 /// </summary>
 internal sealed record RunningReplica
 {
@@ -32,6 +32,6 @@ internal sealed record RunningReplica
 
     public required MemberPeers Peers { get; init; }
 
-    /// <summary>What callers read; the loop writes it.</summary>
+    /// <summary>The status, which the loop writes and callers read.</summary>
     public required StatusBoard Board { get; init; }
 }

@@ -1,10 +1,12 @@
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// How long something has taken while this process ran. The clock also counts the time in which the process was stopped
-/// or the machine slept (T1), and a disk is not to blame for that.
-/// A gap between two looks counts as two seconds at most, so its user must look more often than that.
+/// Measures how long something has taken while this process was running. The clock also counts time in which the
+/// process was stopped or the machine slept, and a timeout should not blame the disk for that (rule T1).
 /// </summary>
+/// <remarks>
+/// The gap between two calls of <see cref="LookAt"/> counts as two seconds at most, so call it more often than that.
+/// </remarks>
 internal struct RunningTime(long begun)
 {
     private const long MostBetweenLooks = 2_000_000_000;
@@ -12,7 +14,7 @@ internal struct RunningTime(long begun)
     private long last = begun;
     private long passed;
 
-    /// <summary>Nanoseconds until now.</summary>
+    /// <summary>Returns the running time since the start, in nanoseconds.</summary>
     public long LookAt(long now)
     {
         passed += Math.Clamp(now - last, 0, MostBetweenLooks);

@@ -7,14 +7,14 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Logs each read lease that the leader takes from a holder that held up writes (G6). It looks after each step, and no
-/// decision depends on it.
+/// Logs each read lease that the leader takes away from a member because that member delayed writes (rule G6). It
+/// checks after each step, and no decision depends on it.
 /// </summary>
 internal sealed class SlowHolderLog(RaftCore core, ILogger log)
 {
     private readonly List<GrantedLease> watched = [];
 
-    // One for each member, so that a holder that fails often does not hide another.
+    // Each member has its own throttle, so that a holder which fails often does not hide another.
     private readonly Dictionary<MemberId, LogThrottle> throttles = [];
 
     public void Tick(long now, long lastIndex)

@@ -6,9 +6,9 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Joins a replica with its snapshots (S4). It gives the replica's state to each peer that dials a bulk channel, on the
-/// connections' threads. It fetches a snapshot, on a thread of its own, while the loop says that one is needed.
-/// Its requests to the loop go through the inbox.
+/// Connects a replica to the code that sends and fetches snapshots (rule S4). It sends this replica's state to each
+/// peer that opens a bulk channel, on that connection's thread. It fetches a snapshot on a thread of its own while the
+/// loop needs one. Its requests to the loop go through the inbox.
 /// </summary>
 internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
 {
@@ -40,7 +40,7 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         thread = context.NewThread("loom snapshot", fetcher.Run);
     }
 
-    /// <summary>What is on its way in, or null.</summary>
+    /// <summary>The progress of the snapshot that is being fetched, or null if there is none.</summary>
     public SnapshotProgress? Progress => fetcher.Progress;
 
     /// <inheritdoc cref="SourceChoice.IsExhausted"/>
@@ -50,10 +50,13 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
 
     public void Start() => thread.Start();
 
-    /// <summary>A connection's own thread.</summary>
+    /// <summary>Sends a snapshot to the peer, on the connection's own thread.</summary>
     public void Serve(BulkConnection connection) => source.Serve(connection);
 
-    /// <summary>Loop thread: the replica needs a state of this index or later; null: none.</summary>
+    /// <summary>
+    /// Says that the replica needs a snapshot at this index or a later one, or none if the index is null. The loop
+    /// calls it.
+    /// </summary>
     public void Want(long? minIndex)
     {
         needed = minIndex is not null;
@@ -61,12 +64,12 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
     }
 
     /// <summary>
-    /// The replica is done with what was handed over: it was installed, or is of no use. The fetcher's thread disposes
-    /// of it: deleting gigabytes is nothing for the loop.
+    /// Reports that the replica has installed or discarded a fetched snapshot. The fetching thread then disposes it,
+    /// because the loop must not spend time on deleting gigabytes.
     /// </summary>
     public void Settled(IStateInstallation installation) => fetcher.Settled(installation);
 
-    /// <summary>Ends all transfers. True: nothing of the machine is in use any more.</summary>
+    /// <summary>Ends all transfers. Returns true if none of them still uses the state machine.</summary>
     public bool Stop(TimeSpan limit)
     {
         long until = context.Now() + limit.Ticks * 100;
@@ -123,8 +126,7 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
 
     IReadOnlyList<SourceCandidate> ISnapshotNeed.Candidates()
     {
-        // Of the connections, not of the configuration here: who has an empty log knows only the members of long ago
-        // from it.
+        // Take the candidates from the connections, because a member with an empty log knows only an old configuration.
         MemberId leader = board.Status.Leader;
         return [.. transport.Targets.Select(Candidate)];
 

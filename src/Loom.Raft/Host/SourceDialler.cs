@@ -10,10 +10,16 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Host;
 
-/// <summary>A member with a quorum has said that its history takes the place of the observer's (H2).</summary>
+/// <summary>
+/// A history that an observer could switch to, with its members. A member with a quorum has said that this history
+/// replaces the observer's, as after a restore (rule H2).
+/// </summary>
 internal sealed record NextHistory(Lineage Lineage, Configuration Members);
 
-/// <summary>Finds an observer's source: a member of its own datacenter, else any other, else a seed.</summary>
+/// <summary>
+/// Finds the member that feeds an observer, its source. It prefers a member in the observer's own datacenter, then any
+/// other member, and then a seed.
+/// </summary>
 internal sealed class SourceDialler(
     MemberId self,
     RaftNodeOptions options,
@@ -27,32 +33,40 @@ internal sealed class SourceDialler(
     private readonly SeededRandom random = new(self.Value);
     private volatile Configuration? members;
 
-    /// <summary>A source there has fallen silent. Its neighbours may be dead too, and each would take seconds to fail.</summary>
+    /// <summary>
+    /// The datacenter of a source that has gone silent. The other members there may be dead too, and each would take
+    /// seconds to fail.
+    /// </summary>
     private volatile string? silentDatacenter;
     private ulong clusterId;
 
-    /// <summary>The cluster that the observer follows. 0: it has had no source.</summary>
+    /// <summary>The id of the cluster that the observer follows, or 0 if it has had no source yet.</summary>
     public ulong ClusterId => Volatile.Read(ref clusterId);
 
-    /// <summary>The newest that a member has told, or that the observer has applied.</summary>
+    /// <summary>The newest configuration that a member has sent, or that the observer has applied.</summary>
     public Configuration? Members
     {
         get => members;
         set => members = value;
     }
 
-    /// <summary>The members of this source's datacenter come last, until one of them responds.</summary>
+    /// <summary>
+    /// Moves the members in this source's datacenter to the end of the order, until one of them responds.
+    /// </summary>
     public void Suspect(MemberId source) => silentDatacenter = Members?.Find(source)?.Datacenter;
 
-    /// <summary>The source is in another datacenter, and the observer's own has a member.</summary>
+    /// <summary>
+    /// Returns whether the source is in another datacenter, although the observer's own datacenter has a member.
+    /// </summary>
     public bool IsAway(MemberId source) =>
         Members is { } known && known.Find(source)?.Datacenter != options.Datacenter && known.Members.Any(IsHome);
 
-    /// <summary>A source that has confirmed that it is current. Null: none, and the problems say why.</summary>
-    /// <param name="last">Members that come after the others of their datacenter, such as the leader.</param>
-    /// <param name="failed">The source before. It comes after all members.</param>
-    /// <param name="problems">Gets one sentence for each address that was tried.</param>
-    /// <param name="offers">Gets each history that the observer could follow instead.</param>
+    /// <summary>Connects to a source that has confirmed that it is up to date.</summary>
+    /// <param name="last">A member to try only after the others in its datacenter, such as the leader.</param>
+    /// <param name="failed">The previous source, which is tried after all other members.</param>
+    /// <param name="problems">Receives one sentence for each address that failed.</param>
+    /// <param name="offers">Receives each history that the observer could follow instead.</param>
+    /// <returns>The connection, or null if no source was found.</returns>
     public SourceConnection? Dial(MemberId last, MemberId failed, List<string> problems, List<NextHistory> offers)
     {
         if (Members is null)
@@ -76,7 +90,7 @@ internal sealed class SourceDialler(
             );
     }
 
-    /// <summary>Whether this member completes a handshake now.</summary>
+    /// <summary>Returns whether the member completes a handshake now.</summary>
     public bool Responds(MemberId member)
     {
         IReadOnlyList<string> urls = Members?.Find(member)?.PeerUrls ?? [];
@@ -84,7 +98,10 @@ internal sealed class SourceDialler(
         return found is not null;
     }
 
-    /// <summary>From now on the observer dials the members of this history first, and accepts no earlier one.</summary>
+    /// <summary>
+    /// Switches to another history. From now on the observer dials that history's members first, and accepts no earlier
+    /// history.
+    /// </summary>
     public void Follow(NextHistory next)
     {
         receiver.Restart(next.Lineage);
@@ -92,7 +109,7 @@ internal sealed class SourceDialler(
         Members = next.Members;
     }
 
-    /// <summary>A member of the observer's own datacenter would feed it now.</summary>
+    /// <summary>Returns whether a member in the observer's own datacenter would feed it now.</summary>
     public bool ProbeHome()
     {
         IEnumerable<string> urls = Shuffled(Members?.Members ?? []).Where(IsHome).SelectMany(member => member.PeerUrls);
@@ -100,7 +117,9 @@ internal sealed class SourceDialler(
         return found is not null;
     }
 
-    /// <summary>Asks a member, on a connection for this one request. It blocks its thread.</summary>
+    /// <summary>
+    /// Sends one request to a member, on a connection of its own, and blocks until the response comes.
+    /// </summary>
     public RpcResponse Call(MemberId member, RpcRequest request)
     {
         List<string> problems = [];
@@ -120,10 +139,13 @@ internal sealed class SourceDialler(
         }
     }
 
-    /// <summary>Ends what is being dialled, from any thread. Nothing is dialled afterwards.</summary>
+    /// <summary>Aborts the connections that are being made, and refuses new ones. Any thread may call it.</summary>
     public void Close() => dialler.Close();
 
-    /// <summary>Observers must not all choose the same member, nor all dial in step.</summary>
+    /// <summary>
+    /// Returns a random number below the bound, so that observers do not all choose the same member, or dial at the
+    /// same time.
+    /// </summary>
     public long Draw(long bound)
     {
         lock (random)
@@ -134,7 +156,10 @@ internal sealed class SourceDialler(
 
     private T[] Shuffled<T>(IEnumerable<T> items) => [.. items.OrderBy(_ => Draw(long.MaxValue))];
 
-    /// <summary>Each address of a name is tried by itself: a frozen member accepts a connection, too.</summary>
+    /// <summary>
+    /// Returns the result of the first address for which <paramref name="dial"/> succeeds, or null. Each address of a
+    /// name gets its own full attempt, because a frozen member still accepts connections.
+    /// </summary>
     private TResult? First<TResult>(
         IEnumerable<string> urls,
         List<string> problems,
@@ -190,7 +215,7 @@ internal sealed class SourceDialler(
                 silentDatacenter = null;
             }
 
-            // An observer without a state takes the first cluster that has a quorum.
+            // An observer without a state follows the first cluster that has a quorum.
             if (own.Cluster == 0 && after == 0)
             {
                 Volatile.Write(ref clusterId, theirs.ClusterId);
@@ -217,7 +242,7 @@ internal sealed class SourceDialler(
             ClusterId = ClusterId,
             From = self,
 
-            // Observers need no name, and the doctor must still say which one it means.
+            // Observers need no name, but the doctor must be able to say which one it means.
             Name = options.Name == RaftOptionTable.Name.Default ? Environment.MachineName : options.Name,
             Datacenter = options.Datacenter ?? "",
         };

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
 
-/// <summary>The threads of an observer that keep it connected: one receives, one sends, and one looks for the way home.</summary>
+/// <summary>
+/// Keeps an observer connected to a source. One thread finds a source and receives from it, one sends to it, and one
+/// moves the observer back to a source in its own datacenter.
+/// </summary>
 internal sealed class SourceFollower
 {
     private const long MostWaitingBytes = 32 << 20;
@@ -27,18 +30,19 @@ internal sealed class SourceFollower
     private readonly LogThrottle problemLine = new();
     private int failedInstalls;
 
-    // Of the state that is in force, if no backup has kept it yet.
+    // The position of the current state, unless a backup has already saved that state.
     private HistoryPosition unkept;
     private string? obstacle;
     private volatile bool isBetweenHistories;
     private volatile SourceConnection? current;
     private volatile string? problem = "no seed has responded yet";
 
+    /// <summary>Creates the follower, which runs after <see cref="Start"/>.</summary>
     /// <param name="context">What the observer's threads share.</param>
-    /// <param name="board">Its status.</param>
-    /// <param name="machine">Collects snapshots.</param>
-    /// <param name="fed">What waits for the applier.</param>
-    /// <param name="found">Told the cluster's id before each source sends anything.</param>
+    /// <param name="board">The observer's status.</param>
+    /// <param name="machine">The state machine, which receives snapshots.</param>
+    /// <param name="fed">The entries that wait for the applier.</param>
+    /// <param name="found">Is called with the cluster's id before each source sends anything.</param>
     public SourceFollower(
         HostContext context,
         StatusBoard board,
@@ -64,11 +68,13 @@ internal sealed class SourceFollower
 
     public SourceDialler Dialler { get; }
 
-    /// <summary>Why the observer has no source, or null.</summary>
+    /// <summary>The reason why the observer has no source or no usable state, or null if it has both.</summary>
     public string? Problem =>
         problem ?? (isBetweenHistories ? "this observer copies the data of its cluster's new history" : null);
 
-    /// <summary>The observer has left the history of its state, and has no other state yet.</summary>
+    /// <summary>
+    /// True while the observer has left the history of its state, and has no state of the new history yet.
+    /// </summary>
     public bool IsBetweenHistories => isBetweenHistories;
 
     /// <inheritdoc cref="SourceClock.SourceLacksData"/>
@@ -76,7 +82,7 @@ internal sealed class SourceFollower
 
     public SnapshotProgress? Progress => receiver.Progress;
 
-    // Never disposed of: late threads may wait for it.
+    // This is never disposed, because threads that end late may still wait on it.
     private ManualResetEventSlim Stopped { get; } = new();
 
     public void Start()
@@ -88,7 +94,10 @@ internal sealed class SourceFollower
         }
     }
 
-    /// <summary>Without a source the message is dropped. The loop hears of the loss, and sends it again.</summary>
+    /// <summary>
+    /// Sends a message to the source. Without a source the message is dropped, and the loop, which learns of the loss,
+    /// sends it again.
+    /// </summary>
     public void Send(object message) => current?.Send(message);
 
     /// <inheritdoc cref="FeedReceiver.Switched"/>
@@ -98,7 +107,10 @@ internal sealed class SourceFollower
         receiver.Switched();
     }
 
-    /// <summary>Hangs up, so that another member is dialled first. A copy of the state that is under way goes on.</summary>
+    /// <summary>
+    /// Disconnects from the source, so that another member is dialled first. It does nothing while a snapshot is being
+    /// copied.
+    /// </summary>
     public void LeaveSource()
     {
         if (Progress is null)
@@ -107,7 +119,7 @@ internal sealed class SourceFollower
         }
     }
 
-    /// <summary>Never waits.</summary>
+    /// <summary>Tells the threads to end, without waiting for them.</summary>
     public void Stop()
     {
         Stopped.Set();
@@ -115,7 +127,10 @@ internal sealed class SourceFollower
         current?.Dispose();
     }
 
-    /// <summary>After <see cref="Stop"/>. False: it is stuck in the machine.</summary>
+    /// <summary>
+    /// Waits for the receiving thread to end after <see cref="Stop"/>. Returns false if it is stuck in the state
+    /// machine.
+    /// </summary>
     public bool Join(TimeSpan limit) => thread.ThreadState.HasFlag(ThreadState.Unstarted) || thread.Join(limit);
 
     private void Run()
@@ -143,13 +158,15 @@ internal sealed class SourceFollower
 
             if (connection is not null && failedInstalls > 0)
             {
-                // Each try makes a member hold a capture and send it. This disk may be too small for good.
+                // Back off, because each attempt makes a member capture and send its state, and this disk may simply be
+                // too small.
                 _ = Stopped.Wait(
                     TimeSpan.FromTicks((new FetchLimits().ProblemPause / 100) << Math.Min(failedInstalls - 1, 5))
                 );
             }
 
-            // A source that has served for a while is replaced at once. Observers must not all dial in step.
+            // A source that has served for a while is replaced at once. Otherwise wait, with jitter, so that observers
+            // do not all dial at the same time.
             if (connection is null || context.Now() - began < RetryMilliseconds * 1_000_000L)
             {
                 _ = Stopped.Wait(RetryMilliseconds - (int)Dialler.Draw(RetryMilliseconds / 2));
@@ -158,8 +175,9 @@ internal sealed class SourceFollower
     }
 
     /// <summary>
-    /// H2. No member of its own history feeds the observer. It leaves for another cluster only once that has lasted longer
-    /// than an election: there is no way back.
+    /// Returns the offered history to switch to, or null, when no member of the observer's own history feeds it. It
+    /// switches to another cluster only after it has lacked a source for longer than an election takes, because there
+    /// is no way back (rule H2).
     /// </summary>
     private NextHistory? Choose(List<NextHistory> offers) =>
         offers.Find(offer => offer.Lineage.Cluster == Dialler.ClusterId)
@@ -171,7 +189,10 @@ internal sealed class SourceFollower
                 : null
         );
 
-    /// <summary>H3. False: the observer stays as it is, and has paused.</summary>
+    /// <summary>
+    /// Switches the observer to another history, after the application has had the chance to save the old state
+    /// (rule H3). If that fails, it pauses and returns false, and the observer stays as it is.
+    /// </summary>
     private bool TryLeaveFor(NextHistory next)
     {
         unkept = receiver.Received > 0 ? receiver.Lineage.Position : unkept;
@@ -200,7 +221,7 @@ internal sealed class SourceFollower
         return true;
     }
 
-    /// <summary>Returns why the connection has ended.</summary>
+    /// <summary>Receives from a source until the connection ends, and returns the reason.</summary>
     private string Follow(SourceConnection connection)
     {
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
@@ -234,8 +255,9 @@ internal sealed class SourceFollower
     }
 
     /// <summary>
-    /// The observer has hung up on a silent source. If that member responds soon, it was only slow, and the next source
-    /// gets more time. A member that has really died must not slow the next failover.
+    /// Probes a source that the observer has left because it was silent. If that member responds soon, it was only
+    /// slow, and the next source gets a longer timeout. A member that has really died must not slow down the next
+    /// failover.
     /// </summary>
     private void CheckSuspicion(MemberId source)
     {
@@ -252,7 +274,10 @@ internal sealed class SourceFollower
             .Start();
     }
 
-    /// <summary>An applier that is behind stops the reading. The source then hangs up, and a snapshot follows.</summary>
+    /// <summary>
+    /// Passes an event to the loop, and blocks while the applier is too far behind. Reading then stops, so the source
+    /// disconnects, and a snapshot follows.
+    /// </summary>
     private void Post(ReplicaEvent happened)
     {
         while (happened is FeedBatch && fed.WaitingBytes > MostWaitingBytes && !Stopped.Wait(5)) { }
@@ -274,7 +299,7 @@ internal sealed class SourceFollower
     {
         while (!Stopped.Wait(HomeTimeouts * context.Options.ElectionTimeout))
         {
-            // A snapshot would begin again.
+            // Do not switch during a snapshot, which would have to start again.
             if (current is { } away && Progress is null && Dialler.IsAway(away.Source) && Dialler.ProbeHome())
             {
                 away.Dispose();

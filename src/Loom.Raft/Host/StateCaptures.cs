@@ -6,12 +6,17 @@ namespace Loom.Raft.Host;
 /// <summary>Captures the state for callers of this member, such as a backup.</summary>
 internal sealed class StateCaptures(RaftHost host, RaftNodeOptions options)
 {
-    /// <summary>Captures that callers may hold (P5): each keeps history that compaction would free.</summary>
+    /// <summary>
+    /// The max number of captures that callers may hold, because each keeps history that compaction would free
+    /// (rule P5).
+    /// </summary>
     private const int Most = 2;
 
     private int held;
 
-    /// <summary>The caller owes a <see cref="Release"/>.</summary>
+    /// <summary>
+    /// Captures the state. The caller must call <see cref="Release"/> when it is done with the capture.
+    /// </summary>
     public async Task<CapturedSnapshot> TakeAsync(CancellationToken cancellationToken)
     {
         try
@@ -30,8 +35,8 @@ internal sealed class StateCaptures(RaftHost host, RaftNodeOptions options)
     public void Release() => _ = Interlocked.Decrement(ref held);
 
     /// <summary>
-    /// A capture that comes after the caller left, or after its time, is disposed of at once. A loop that has ended
-    /// does not respond: then the time-out ends the wait.
+    /// Asks the loop for a capture. One that arrives after cancellation or the timeout is disposed at once. A loop that
+    /// has ended does not respond, so the timeout ends that wait.
     /// </summary>
     private async Task<CapturedSnapshot> AskAsync(CancellationToken cancellationToken)
     {

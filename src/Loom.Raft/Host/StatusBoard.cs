@@ -3,8 +3,8 @@ using Loom.Raft.Topology;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// The latest status of the replica: written by the loop, read by any thread without a lock. A caller that waits for a
-/// state is woken when the status changes.
+/// Holds the latest status of the replica. The loop writes it, and any thread reads it without a lock. A caller can
+/// also wait until the status meets a condition.
 /// </summary>
 internal sealed class StatusBoard(MemberId self, Configuration configuration)
 {
@@ -24,34 +24,41 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
 
     public Configuration Configuration => inForce;
 
-    /// <summary>This member acknowledges nothing more.</summary>
+    /// <summary>True once this member has failed, and acknowledges nothing more.</summary>
     public bool HasFailed => hasFailed;
 
-    /// <summary>What the autopilot would do, for the next status; the loop writes it. Null: this member does not lead.</summary>
+    /// <summary>
+    /// What the autopilot would do, or null if this member does not lead. The loop sets it for the next status.
+    /// </summary>
     public AutopilotAdvice? Autopilot { get; set; }
 
-    /// <summary>Times the loop was more than E/4 late (N4).</summary>
+    /// <summary>How often the loop was late by more than a quarter of the election timeout (rule N4).</summary>
     public long LoopStalls
     {
         get => Interlocked.Read(ref loopStalls);
         set => Interlocked.Exchange(ref loopStalls, value);
     }
 
-    /// <summary>When the loop last took a step, in ns. It is 0 before the first one.</summary>
+    /// <summary>The time of the loop's last step, in nanoseconds. It is 0 before the first step.</summary>
     public long SteppedAt
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Why this member must acknowledge nothing more: files that it cannot write again were deleted (L12).</summary>
+    /// <summary>
+    /// The message that says which irreplaceable file of this member was deleted, or null if none was. While it is set,
+    /// the member acknowledges nothing (rule L12).
+    /// </summary>
     public string? LostFiles
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Leaders that were seen to begin.</summary>
+    /// <summary>
+    /// The number of new leaders that this member has seen, where the same member in a new term counts too.
+    /// </summary>
     public long LeaderChanges => Interlocked.Read(ref leaderChanges);
 
     public void Fail(Exception failure)
@@ -79,8 +86,8 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
             IsAutopilotIdle = Autopilot == AutopilotAdvice.Idle,
         };
         inForce = configuration;
-        // Pairs with the lock in Changed: without it this read may pass the write of the status (on x86 too), and a
-        // waiter that asked in between sleeps on.
+        // This pairs with the lock in Changed. Without it, the read below may pass the write of the status (even on
+        // x86), and a waiter that registered in between would not be woken.
         Interlocked.MemoryBarrier();
         if (changed is null)
         {
@@ -109,7 +116,8 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         || !next.CutLinks.SequenceEqual(status.CutLinks);
 
     /// <summary>
-    /// Completes at the next publication. Ask before looking at the status, or the change may come between.
+    /// Returns a task that completes at the next publication. Call it before reading the status, or a change in between
+    /// is missed.
     /// </summary>
     public Task Changed()
     {
@@ -119,9 +127,9 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         }
     }
 
-    /// <summary>Completes once the status satisfies a condition, looked at whenever it changes.</summary>
-    /// <exception cref="RaftException">Failed or Stopped.</exception>
-    /// <exception cref="OperationCanceledException">The token fired first.</exception>
+    /// <summary>Completes when the status meets a condition, which is tested at once and after each change.</summary>
+    /// <exception cref="RaftException">The member has failed or stopped.</exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled first.</exception>
     public async Task WaitAsync(Func<RaftNodeStatus, bool> condition, CancellationToken cancellationToken)
     {
         while (true)

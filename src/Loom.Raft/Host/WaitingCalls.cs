@@ -1,9 +1,12 @@
 namespace Loom.Raft.Host;
 
-/// <summary>The callers that wait for a response of the loop.</summary>
+/// <summary>The calls that wait for a result from the loop, by kind.</summary>
 internal sealed class WaitingCalls
 {
-    /// <summary>Transfers that may be pending (P5); one more is refused.</summary>
+    /// <summary>
+    /// The max number of pending transfers of leadership, and also of membership changes. A further call is refused
+    /// (rule P5).
+    /// </summary>
     public const int MaxTransfers = 16;
 
     public CallRegistry<ProposalResult> Proposals { get; } = new();
@@ -11,17 +14,17 @@ internal sealed class WaitingCalls
     public CallRegistry<long> Reads { get; } = new();
 
     /// <summary>
-    /// Few: a caller that asks while a transfer is under way only joins it. A call that its caller left holds its place until it
-    /// has its result.
+    /// The pending transfers of leadership. Few are needed, because a call during a transfer only joins it. A cancelled
+    /// call keeps its place until it has its result.
     /// </summary>
     public CallRegistry<bool> Transfers { get; } = new(MaxTransfers);
 
-    /// <summary>Changes of the members that may be pending (P5); one more is refused.</summary>
+    /// <summary>The pending membership changes.</summary>
     public CallRegistry<bool> Changes { get; } = new(MaxTransfers);
 
-    /// <summary>The loop responds no more: all who wait are told, and all who come.</summary>
-    /// <param name="unknown">For writes that may have been applied.</param>
-    /// <param name="notApplied">For all other calls.</param>
+    /// <summary>Fails all waiting calls and all later ones, because the loop no longer responds.</summary>
+    /// <param name="unknown">The error for waiting writes and membership changes, which may have been applied.</param>
+    /// <param name="notApplied">The error for all other calls.</param>
     public void FailAll(Exception unknown, Exception notApplied)
     {
         Proposals.FailAll(unknown, notApplied);

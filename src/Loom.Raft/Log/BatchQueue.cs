@@ -1,11 +1,12 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The batches on their way to the disk: one that fills, those that wait, and the one that the log writer has. What is
-/// added while a batch is written forms the next one: group commit without a timer.
+/// Holds the batches on their way to the disk: the open one that is being filled, the full ones that wait, and the one
+/// that the log writer has. All that is added during a write forms the next batch, so many appends share one flush
+/// without a timer (group commit).
 /// </summary>
 /// <param name="writer">Writes the batches.</param>
-/// <param name="batchBytes">A batch with this many bytes of entries is full.</param>
+/// <param name="batchBytes">The bytes of entries at which a batch is full.</param>
 internal sealed class BatchQueue(LogWriter writer, long batchBytes)
 {
     private readonly Queue<LogBatch> waiting = [];
@@ -13,16 +14,18 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
     private LogBatch? open;
     private LogBatch? taken;
 
-    /// <summary>Sequence of the newest batch. Everything that was added is in it or in an earlier one.</summary>
+    /// <summary>
+    /// The sequence of the newest batch. All that was added so far is in this batch or an earlier one.
+    /// </summary>
     public long LastSequence { get; private set; }
 
-    /// <summary>Bytes of entries that the log writer has not taken yet.</summary>
+    /// <summary>The bytes of the entries that the log writer has not taken yet.</summary>
     public long PendingBytes { get; private set; }
 
-    /// <summary>A batch waits, and the log writer has none.</summary>
+    /// <summary>True if a batch waits and the log writer has none.</summary>
     public bool HasWork => taken is null && (waiting.Count > 0 || open is not null);
 
-    /// <summary>Returns the sequence of the entry's batch.</summary>
+    /// <summary>Adds an entry to the open batch, and returns the sequence of that batch.</summary>
     public long Add(in Entry entry)
     {
         LogBatch batch = Open();
@@ -35,7 +38,9 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
         return batch.Sequence;
     }
 
-    /// <summary>Puts a mark behind all that was added before it. Returns the sequence of its batch.</summary>
+    /// <summary>
+    /// Adds a record that is not an entry, after all that was added before. Returns the sequence of its batch.
+    /// </summary>
     public long Add(LogMark mark)
     {
         LogBatch batch = Open();
@@ -44,7 +49,8 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
     }
 
     /// <summary>
-    /// The next entry may not follow the last one. A batch holds consecutive entries, so it goes into another one.
+    /// Closes the open batch if it has entries. The caller needs this when the next entry may not follow the last one,
+    /// because a batch holds only consecutive entries.
     /// </summary>
     public void EndRun()
     {
@@ -54,7 +60,7 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
         }
     }
 
-    /// <summary>For the log writer; only when <see cref="HasWork"/>.</summary>
+    /// <summary>Removes the oldest batch, for the log writer. <see cref="HasWork"/> must be true.</summary>
     public LogBatch Take()
     {
         if (waiting.Count == 0)
@@ -67,7 +73,7 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
         return taken;
     }
 
-    /// <summary>The log writer is done with its batch.</summary>
+    /// <summary>Returns the batch that the log writer has finished, so that the next one may be taken.</summary>
     public LogBatch TakeBack(long sequence)
     {
         if (taken is not { } batch || batch.Sequence != sequence)
@@ -78,14 +84,17 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
         return batch;
     }
 
-    /// <summary>The batch is flushed, and what it says is known.</summary>
+    /// <summary>Keeps a flushed batch for reuse. The caller must not read it afterwards.</summary>
     public void Recycle(LogBatch batch)
     {
         batch.Reset(0);
         idle.Push(batch);
     }
 
-    /// <summary>The entries from here on are superseded: those that the log writer has not taken are never written.</summary>
+    /// <summary>
+    /// Removes the entries from an index on from all batches that the log writer has not taken, so that they are never
+    /// written.
+    /// </summary>
     public void CutFrom(long index)
     {
         foreach (LogBatch batch in waiting)

@@ -4,23 +4,28 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>
-/// A log that does not open, while its entries are gathered (L11). Its outline says which entries it held. They come from
-/// its own intact records and from other logs. An entry without a copy is dropped with all before it, once a state
-/// holds it. This class changes no file; <see cref="LogRewrite"/> does.
-/// </summary>
+/// <summary>Gathers the entries of a log that is too damaged to open, so that it can be repaired (rule L11).</summary>
+/// <remarks>
+/// The <see cref="LogOutline"/> says which entries the log held. Each comes from the log's own intact records, or from
+/// another member's log. An entry without a copy can be dropped, with all before it, but only if a durable state
+/// contains it. This class changes no file. <see cref="LogRewrite"/> writes the result.
+/// </remarks>
 internal sealed class DamagedLog : IStoredLog
 {
-    // Copies wait in memory. A log that has lost more is not repaired.
+    // The copies are held in memory, so a log that has lost more than this is not repaired.
     private const long MaxCopiedBytes = 512L << 20;
 
     private readonly IFileSystem files;
     private readonly string directory;
+
+    /// <summary>The intact record of each entry in this log's own files. Its size is 0 where there is none.</summary>
     private readonly RecordPlace[] places;
     private readonly Dictionary<long, Entry> copies = [];
     private readonly Dictionary<ulong, byte[]> configurations = [];
     private (long Sequence, IFile? File) open;
     private long copiedBytes;
+
+    /// <summary>The index up to which a durable state contains the entries, so that they may be dropped.</summary>
     private long covered;
 
     private DamagedLog(IFileSystem files, string directory, OutlinedEnd end)
@@ -50,13 +55,13 @@ internal sealed class DamagedLog : IStoredLog
 
     public StreamState State { get; }
 
-    /// <summary>The newest segment that the log had reported.</summary>
+    /// <summary>The number of the newest segment from which the log has reported a batch as flushed.</summary>
     public long LastSegment { get; }
 
-    /// <summary>How many entries came from other logs.</summary>
+    /// <summary>The number of entries that were copied from other logs.</summary>
     public int Copied => copies.Count;
 
-    /// <summary>The entries that have no copy yet, the newest first.</summary>
+    /// <summary>The indexes of the entries that have no intact copy yet, the newest first.</summary>
     public IEnumerable<long> Missing
     {
         get
@@ -71,10 +76,14 @@ internal sealed class DamagedLog : IStoredLog
         }
     }
 
-    /// <summary>All entries behind this one are here. The repaired log begins there.</summary>
+    /// <summary>
+    /// The index of the newest missing entry, or the base if none is missing. The repaired log starts after it.
+    /// </summary>
     public long WholeAfter => Missing.FirstOrDefault(State.BaseIndex);
 
-    /// <summary>The configuration in force at <see cref="WholeAfter"/>. Its bytes are empty while they have no copy.</summary>
+    /// <summary>
+    /// The configuration in force at <see cref="WholeAfter"/>. Its bytes are empty until a copy is found.
+    /// </summary>
     public StoredConfiguration FirstConfiguration
     {
         get
@@ -84,33 +93,41 @@ internal sealed class DamagedLog : IStoredLog
         }
     }
 
-    /// <summary>Nothing that the member has promised is missing: each entry is here, or in a state.</summary>
+    /// <summary>
+    /// True if nothing that the member has acknowledged is lost: each entry has a copy or is contained in a state, and
+    /// the first configuration is known.
+    /// </summary>
     public bool IsRepairable => WholeAfter <= covered && FirstConfiguration.Bytes.Length > 0;
 
+    /// <summary>The entries and configurations to ask other members for.</summary>
     public WantedEntries Wanted =>
         WantedEntries.Of(Missing, State.Terms) with
         {
             Configurations = [.. Filled.Where(one => one.Bytes.Length == 0).Select(one => one.Hash).Distinct()],
         };
 
-    /// <summary>Those that have a copy, ascending.</summary>
+    /// <summary>The configurations whose bytes were found, the oldest first.</summary>
     public IReadOnlyList<ConfigurationAt> Configurations =>
         StreamState.Decode(Filled.Where(one => one.Bytes.Length > 0));
 
     private IEnumerable<StoredConfiguration> Filled =>
         State.Configurations.Select(one => one with { Bytes = configurations.GetValueOrDefault(one.Hash, []) });
 
-    /// <summary>Reads the whole log once. Null: the damage hides where the log ends, so it cannot be repaired.</summary>
+    /// <summary>Reads the whole log once, and finds its intact entries.</summary>
+    /// <returns>The result, or null if the damage hides where the log ends, so that it cannot be repaired.</returns>
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
     public static DamagedLog? Examine(IFileSystem files, string directory, LogIdentity? identity) =>
         OutlinedEnd.Read(files, directory, identity) is { } end && end.IsProven(files, directory)
             ? new DamagedLog(files, directory, end)
             : null;
 
-    /// <summary>A durable state holds the entries of this log up to here.</summary>
+    /// <summary>Notes that a durable state contains the entries up to an index, so they need no copy.</summary>
     public void Cover(long index) => covered = Math.Max(covered, index);
 
-    /// <summary>Asks another log for what is missing, for as long as it has more. False: it did not respond.</summary>
+    /// <summary>
+    /// Asks another log for the missing entries, again and again until a response brings nothing new.
+    /// </summary>
+    /// <returns>False if the other log did not respond.</returns>
     public bool Fill(Func<WantedEntries, LogCopies?> source)
     {
         for (bool gained = true; gained && Wanted is { Count: > 0 } wanted; )
@@ -124,7 +141,9 @@ internal sealed class DamagedLog : IStoredLog
         return true;
     }
 
-    /// <summary>None of the entries may be missing.</summary>
+    /// <summary>
+    /// Returns about <paramref name="maxBytes"/> of entries from a range, in which none may be missing.
+    /// </summary>
     public IReadOnlyList<Entry> Read(long from, long to, long maxBytes)
     {
         List<Entry> entries = [];
@@ -163,7 +182,10 @@ internal sealed class DamagedLog : IStoredLog
         return copies.Count + configurations.Count > before;
     }
 
-    /// <summary>Whether the log held this entry. One of another term was superseded, or is of another member's tail.</summary>
+    /// <summary>
+    /// Returns whether this log held the entry. An entry with another term at that index was superseded, or belongs to
+    /// the uncommitted end of another member's log.
+    /// </summary>
     private bool Held(long index, long term) =>
         index >= State.BaseIndex && index <= State.LastIndex && State.Terms.TermAt(index) == term;
 

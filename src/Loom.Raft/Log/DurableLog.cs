@@ -7,44 +7,85 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The durable log (L1 to L7): entries, term and vote, and commit hints in one stream of checksummed records. All
-/// members but those said otherwise belong to the loop's thread.
-/// Appends are visible at once and collect in the open batch; <see cref="TakeBatch"/> hands a batch to the log writer's
-/// thread, <see cref="Completed"/> takes it back.
-/// Whatever is appended meanwhile forms the next batch: group commit without a timer.
-/// Invariants: DurableIndex &lt;= LastIndex, and BaseIndex &lt;= DurableIndex but for the time from an install to its
-/// flush; entries that are not flushed are in the tail;
-/// a batch holds consecutive entries.
+/// Keeps a member's Raft log on disk: its entries, its term and its vote. It tells the core which entries are flushed,
+/// because a member may acknowledge only what survives a power cut (rule L1).
 /// </summary>
+/// <remarks>
+/// <para>A flush is slow, and the loop that runs the core must not wait for it. So an append only changes memory, where
+/// reads see it at once, and joins a batch. <see cref="TakeBatch"/> hands the batch to the log writer's thread, which
+/// writes and flushes it. <see cref="Completed"/> then takes the batch back and raises <see cref="DurableIndex"/>. All
+/// that was appended in the meantime forms the next batch, so many writes share one flush without a timer (group
+/// commit).</para>
+/// <para>On disk, the log is one stream of checksummed records, split into files that are called segments. The stream
+/// only grows. To replace entry 7, the log appends another record for index 7, and the later record wins. Batches are
+/// numbered, and a completion names that number (the sequence) and not an index. Otherwise the flush of the old entry 7
+/// could be mistaken for a flush of the new one (rule L7).</para>
+/// <para>The log starts after <see cref="BaseIndex"/>, because a checkpoint or a snapshot has replaced all entries up
+/// to there. The newest entries are also kept in memory (the tail). Older ones are read back from the segments.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item><see cref="BaseIndex"/> ≤ <see cref="DurableIndex"/> ≤ <see cref="LastIndex"/>. Only between an
+/// <see cref="Install"/> and its flush may the durable index be below the base.</item>
+/// <item>Each entry that is not flushed yet is in the tail.</item>
+/// <item>A batch holds consecutive entries, and the log writer has at most one batch at a time.</item>
+/// <item>After the first I/O error, nothing becomes durable any more (<see cref="Failure"/>).</item>
+/// </list>
+/// <para>The class has no lock. Only the thread that runs the loop may use it, unless a method or property says
+/// otherwise. <see cref="LogDirectory"/> opens the log and recovers it after a crash, and <see cref="LogWriter"/>
+/// writes the bytes.</para>
+/// </remarks>
 internal sealed class DurableLog : IReplicaLog, IDisposable
 {
     private readonly DurableLogOptions options;
     private readonly SegmentPool pool;
     private readonly LogWriter writer;
     private readonly LogSegments segments;
+
+    /// <summary>The changes that are on their way to the disk.</summary>
     private readonly BatchQueue batches;
+
+    /// <summary>Remembers for each unflushed entry which batch writes it.</summary>
     private readonly UnflushedRuns unflushed = new();
+
+    /// <summary>The term of each entry, so that <see cref="TermAt"/> never reads the disk.</summary>
     private readonly TermRuns terms;
+
+    /// <summary>The newest entries, in memory.</summary>
     private readonly EntryTail tail;
+
+    /// <summary>Reads older entries from the segments, with good copies in place of damaged ones.</summary>
     private readonly LogPatches patches;
+
+    /// <summary>The highest index that is known to be committed. Batches record it for the next start.</summary>
     private long commitHint;
+
+    /// <summary>The index up to which entries are applied, and need not stay in memory.</summary>
     private long appliedIndex;
+
+    /// <summary>The sequence of the batch that records the current <see cref="BaseIndex"/>.</summary>
     private long baseSequence;
 
-    // Sequence of the batch with which the log began anew at a snapshot: what was written before it is not part of the
-    // log.
-    private long anewSequence;
+    /// <summary>
+    /// The sequence of the batch in which a snapshot last replaced the whole log, or 0 if none has. The entries of
+    /// earlier batches are no longer part of the log.
+    /// </summary>
+    private long installSequence;
     private bool disposed;
 
-    // The first segment of the renewal that is under way. It is 0 until a batch has begun that segment.
+    /// <summary>
+    /// The number of the first segment of the running renewal, or 0 until a batch has started that segment.
+    /// </summary>
     private long renewedFrom;
+
+    /// <summary>True if the next batch must start a new segment, because a renewal has begun.</summary>
     private bool renewalIsDue;
 
-    /// <param name="options">Sizes.</param>
-    /// <param name="pool">Makes and takes segment files.</param>
-    /// <param name="writer">Writes behind what was recovered.</param>
-    /// <param name="segments">What is on disk.</param>
-    /// <param name="recovered">What the records on disk say; all of them are flushed.</param>
+    /// <summary>Continues a log that <see cref="LogDirectory"/> has just recovered.</summary>
+    /// <param name="options">The sizes of batches and of the tail.</param>
+    /// <param name="pool">Prepares the files for new segments, and recycles those of freed ones.</param>
+    /// <param name="writer">Writes new batches after the recovered records.</param>
+    /// <param name="segments">The segment files that exist.</param>
+    /// <param name="recovered">What the records on disk say. All of them are flushed.</param>
     public DurableLog(
         DurableLogOptions options,
         SegmentPool pool,
@@ -61,50 +102,61 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         terms = recovered.State.Terms;
         patches = new LogPatches(segments, terms);
         BaseIndex = recovered.State.BaseIndex;
-        LastIndex = DurableIndex = recovered.State.LastIndex;
+        LastIndex = recovered.State.LastIndex;
+        DurableIndex = LastIndex;
         commitHint = Math.Min(recovered.State.CommitHint, LastIndex);
         appliedIndex = BaseIndex;
         tail = new EntryTail(LastIndex + 1);
     }
 
+    /// <summary>The index before the first entry that the log still has.</summary>
     public long BaseIndex { get; private set; }
 
+    /// <summary>The index of the last entry, whether flushed or not.</summary>
     public long LastIndex { get; private set; }
 
+    /// <summary>The index up to which all entries are flushed on this member's disk.</summary>
     public long DurableIndex { get; private set; }
 
     /// <summary>
-    /// Sequence of the batch that holds everything written to the log so far; a message that waits for a flush (L8) may
-    /// leave when <see cref="DurableSequence"/> reaches it.
-    /// Grows with each batch, not with each append.
+    /// The sequence of the newest batch, which completes all that the log has been given so far. A message that must
+    /// wait for a flush notes this number, and may leave when <see cref="DurableSequence"/> reaches it (rule L8). The
+    /// number grows with each batch, not with each append.
     /// </summary>
     public long WriteSequence => batches.LastSequence;
 
-    /// <summary>Every batch up to this sequence is flushed here.</summary>
+    /// <summary>The sequence of the newest batch that is flushed. All earlier batches are flushed too.</summary>
     public long DurableSequence { get; private set; }
 
-    /// <summary>Bytes of entries appended and not yet taken by the writer.</summary>
+    /// <summary>The bytes of the entries that are appended, but that the log writer has not taken yet.</summary>
     public long PendingBytes => batches.PendingBytes;
 
-    /// <summary>Bytes of all segment files.</summary>
+    /// <summary>The total size of the segment files, in bytes.</summary>
     public long SizeBytes => segments.SizeBytes;
 
-    /// <summary>True when <see cref="TakeBatch"/> would return a batch.</summary>
+    /// <summary>True if <see cref="TakeBatch"/> would return a batch.</summary>
     public bool HasWork => Failure is null && batches.HasWork;
 
     /// <summary>
-    /// The first I/O error (L1), or null. From then on appends throw, no batch is given out and nothing becomes
-    /// durable.
+    /// The first I/O error, or null if there was none. After an error, appends throw, no batch is handed out and
+    /// nothing becomes durable. There is no retry, because the kernel marks the pages of a failed flush as clean, and a
+    /// second flush would report success without writing them (rule L1).
     /// </summary>
     public Exception? Failure { get; private set; }
 
+    /// <summary>True from <see cref="BeginRenewal"/> until <see cref="TryEndRenewal"/> succeeds.</summary>
     public bool IsRenewing { get; private set; }
 
     /// <inheritdoc cref="LogPatches.Damage"/>
     public UnreadableEntries? Damage => patches.Damage;
 
+    /// <summary>The index of a damaged entry for which a read needs a copy, or 0 if there is none.</summary>
     public long DamagedIndex => Damage?.First ?? 0;
 
+    /// <summary>
+    /// Takes copies of damaged entries from another log. A copy counts only if this log has an entry with the same
+    /// index and term, because Raft then guarantees that the two are equal (rule L11).
+    /// </summary>
     public void Patch(IReadOnlyList<Entry> copies) =>
         patches.Add(
             copies.Where(copy =>
@@ -112,6 +164,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
             )
         );
 
+    /// <summary>Returns the term of an entry, or of the base, from memory.</summary>
     public long TermAt(long index)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(index, BaseIndex);
@@ -119,6 +172,11 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         return terms.TermAt(index);
     }
 
+    /// <summary>
+    /// Returns the entries from <paramref name="from"/> to <paramref name="to"/>, inclusive, whether flushed or not.
+    /// The list ends early if the bodies would exceed <paramref name="maxBytes"/> (the first entry may), or before a
+    /// damaged entry.
+    /// </summary>
     public IReadOnlyList<Entry> Read(long from, long to, long maxBytes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(from, BaseIndex);
@@ -131,8 +189,12 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         {
             return tail.Read(from, to, maxBytes);
         }
+
         List<Entry> entries = [];
-        patches.Read(from, Math.Min(to, tail.First - 1), tail.First - 1, ref maxBytes, entries);
+        long lastBeforeTail = tail.First - 1;
+        patches.Read(from, Math.Min(to, lastBeforeTail), lastBeforeTail, ref maxBytes, entries);
+
+        // Continue in the tail, unless the read from disk has stopped early and the list would get a gap.
         for (long at = tail.First; maxBytes >= 0 && at <= to && from + entries.Count == at; at++)
         {
             maxBytes -= tail[at].Body.Length;
@@ -145,6 +207,10 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         return entries;
     }
 
+    /// <summary>
+    /// Appends consecutive entries in memory, and queues them for the log writer. If the log already has the first
+    /// index, its entries from there on are replaced. The call does not wait for the disk.
+    /// </summary>
     public void Append(ReadOnlySpan<Entry> entries)
     {
         ThrowIfFailed();
@@ -168,22 +234,28 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         foreach (ref readonly Entry entry in entries)
         {
             Debug.Assert(entry.Index == LastIndex + 1, "entries are consecutive");
-            unflushed.Add(entry.Index, batches.Add(in entry));
+            long sequence = batches.Add(in entry);
+            unflushed.Add(entry.Index, sequence);
             tail.Append(in entry);
             terms.Append(entry.Index, entry.Term);
             LastIndex = entry.Index;
         }
     }
 
+    /// <summary>
+    /// Queues the term and the vote for the log writer. They share the stream with the entries, so they are never
+    /// flushed later than an entry that is appended after this call (rule L8).
+    /// </summary>
     public void SaveHardState(HardState state)
     {
         ThrowIfFailed();
         _ = batches.Add(new LogMark(0, RecordKind.HardState, state, 0, 0));
     }
 
+    /// <summary>Notes how far the log is committed, as a hint for the next start.</summary>
     public void SaveCommitHint(long index)
     {
-        // No batch is begun for it: it rides with the next one.
+        // A hint is not worth a flush of its own, so it starts no batch. It is written with the next one.
         if (index > commitHint)
         {
             commitHint = index;
@@ -191,8 +263,10 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// The next batch for the log writer, or null when nothing waits, one is out already, or the log has failed.
+    /// Hands out the oldest waiting batch. The caller passes it to the log writer's thread, and reports the result to
+    /// <see cref="Completed"/>.
     /// </summary>
+    /// <returns>The batch, or null if nothing waits, the log writer still has a batch, or the log has failed.</returns>
     public LogBatch? TakeBatch()
     {
         if (!HasWork)
@@ -207,9 +281,13 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// The batch that is out was flushed, or failed. Makes durable the longest prefix whose entries were last written
-    /// by this or an earlier batch (L7).
+    /// Takes back the log writer's batch. If the batch was flushed, <see cref="DurableIndex"/> rises to the end of the
+    /// longest prefix whose entries were last written by this batch or an earlier one. An entry that was replaced
+    /// during the flush does not count, because its new version is not on disk yet (rule L7).
     /// </summary>
+    /// <param name="sequence">The sequence of the batch.</param>
+    /// <param name="error">The error of the write or the flush, or null if both succeeded. An error fails the log for
+    /// good.</param>
     public void Completed(long sequence, Exception? error)
     {
         LogBatch batch = batches.TakeBack(sequence);
@@ -227,10 +305,16 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         {
             throw new InvalidOperationException($"batch {sequence} is {batch.Stage}, not flushed");
         }
-        segments.Add(batch, isSuperseded: sequence < anewSequence);
-        renewedFrom = batch.BeginsRenewal ? batch.WrittenAt.Sequence : renewedFrom;
+        segments.Add(batch, isSuperseded: sequence < installSequence);
+        if (batch.BeginsRenewal)
+        {
+            renewedFrom = batch.WrittenAt.Sequence;
+        }
+
         DurableSequence = sequence;
-        if (sequence >= anewSequence)
+
+        // A batch from before an install has written entries of the former log, which say nothing about this one.
+        if (sequence >= installSequence)
         {
             DurableIndex = unflushed.WrittenBy(sequence, LastIndex);
         }
@@ -241,22 +325,23 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// One step of work ahead: zero-fills 1 MiB of a spare segment and flushes it, or recycles a freed segment. False:
-    /// nothing to do.
-    /// Any thread, one at a time, beside the loop and the writer. Without it a new segment is filled as the writer
-    /// goes.
+    /// Does one step of the background work that keeps spare segments ready. It recycles a freed segment, creates a
+    /// spare, or fills 1 MiB of a spare with zeros and flushes it. If this is never called, the log writer fills each
+    /// new segment as it goes.
     /// </summary>
+    /// <remarks>Any one thread at a time may call it, while the loop and the log writer run.</remarks>
+    /// <returns>False if there was nothing to do, or the step failed.</returns>
     public bool PrepareAhead() => pool.PrepareAhead();
 
     /// <inheritdoc cref="SegmentPool.HasWork"/>
     public bool NeedsAhead => pool.HasWork;
 
-    /// <summary>The last <see cref="PrepareAhead"/> found no space for what should be there.</summary>
+    /// <summary>True if the last <see cref="PrepareAhead"/> found no disk space for a spare segment.</summary>
     public bool IsShortOfSpace => pool.IsShortOfSpace;
 
     /// <summary>
-    /// Entries up to here are applied, so the memory of those that are flushed may go: they are read back from the
-    /// segments.
+    /// Notes that the entries up to an index are applied. Those that are also flushed may now leave memory, because
+    /// they can be read back from the segments.
     /// </summary>
     public void AdvanceApplied(long index)
     {
@@ -266,8 +351,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// Entries up to here are in a durable snapshot (L9) and leave the log. Segments that hold nothing later are freed,
-    /// oldest first, once the new base and a later restatement are flushed (L6).
+    /// Drops the entries up to and including an index, which a durable checkpoint must contain (rule L9). Segments that
+    /// hold no later entry are freed once the new base is flushed (<see cref="FreeSegments"/>).
     /// </summary>
     public void TruncateBelow(long index)
     {
@@ -280,7 +365,11 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         MoveBase(index, terms.TermAt(index));
     }
 
-    /// <summary>Durable when <see cref="DurableSequence"/> reaches <see cref="WriteSequence"/>.</summary>
+    /// <summary>
+    /// Makes the log start after a snapshot whose last entry has this index and term. If the log holds that entry, the
+    /// later entries stay. Otherwise all entries are dropped. The change is durable when <see cref="DurableSequence"/>
+    /// reaches <see cref="WriteSequence"/>.
+    /// </summary>
     /// <inheritdoc/>
     public void Install(long index, long term, ConfigurationAt configuration, long clusterTime)
     {
@@ -293,32 +382,31 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
             return;
         }
 
-        // What waits of the old log is written and means nothing: its place in the stream is before this record.
+        // Entries of the old log that still wait are written anyway. That does no harm: they come before the snapshot's
+        // record in the stream, and that record cancels them.
         batches.EndRun();
-        long sequence = batches.Add(
-            new LogMark(
-                0,
-                RecordKind.Snapshot,
-                default,
-                index,
-                term,
-                new SnapshotBase(
-                    clusterTime,
-                    configuration.Index,
-                    ConfigurationCodec.Encode(configuration.Configuration)
-                )
-            )
-        );
-        DurableIndex = Math.Min(DurableIndex, Math.Max(BaseIndex, Math.Min(commitHint, index - 1)));
-        BaseIndex = LastIndex = index;
-        baseSequence = anewSequence = sequence;
+        byte[] encoded = ConfigurationCodec.Encode(configuration.Configuration);
+        SnapshotBase snapshot = new(clusterTime, configuration.Index, encoded);
+        long sequence = batches.Add(new LogMark(0, RecordKind.Snapshot, default, index, term, snapshot));
+
+        // Until that record is flushed, a crash brings the former log back. Only the committed part of the former log
+        // is known to agree with the snapshot, so no more than that still counts as durable.
+        long agreesUpTo = Math.Max(BaseIndex, Math.Min(commitHint, index - 1));
+        DurableIndex = Math.Min(DurableIndex, agreesUpTo);
+        BaseIndex = index;
+        LastIndex = index;
+        baseSequence = sequence;
+        installSequence = sequence;
         unflushed.RestartAt(index, sequence);
         terms.RestartAt(index, term);
         tail.RestartAt(index + 1);
         segments.RestartAt(index);
+
+        // The range is empty, so all copies of damaged entries are dropped.
         patches.Keep(index + 1, index);
     }
 
+    /// <summary>Drops the entries up to and including an index, and queues the record that says so.</summary>
     private void MoveBase(long index, long term)
     {
         baseSequence = batches.Add(new LogMark(0, RecordKind.Base, default, index, term));
@@ -333,8 +421,9 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// Goes on in a new segment, and from now on fills freed segments with zeros (L12). The caller must bring about the
-    /// checkpoints after which the log is cut.
+    /// Starts to replace all files of the log, in order to erase old entries or to make up for a deleted file
+    /// (rule L12). The log continues in a new segment, deletes freed segments, and fills spares with zeros before it
+    /// uses them. The caller must see to the checkpoints that allow the old segments to be freed.
     /// </summary>
     public void BeginRenewal()
     {
@@ -344,21 +433,30 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         renewedFrom = 0;
         pool.BeginWiping();
 
-        // An idle log has no batch that could begin the segment. This record changes nothing, and makes one.
+        // An idle log has no batch that could start the new segment. This record changes nothing, but creates one.
         baseSequence = batches.Add(new LogMark(0, RecordKind.Base, default, BaseIndex, terms.TermAt(BaseIndex)));
     }
 
-    /// <summary>Returns true if no file holds anything from before <see cref="BeginRenewal"/>. The renewal has then ended.</summary>
+    /// <summary>Ends the renewal if no file holds anything from before <see cref="BeginRenewal"/> any more.</summary>
+    /// <returns>True if no renewal is running now.</returns>
     public bool TryEndRenewal()
     {
-        IsRenewing &= renewedFrom == 0 || segments.First < renewedFrom || !pool.TryEndWiping();
+        bool areOldSegmentsFreed = renewedFrom != 0 && segments.First >= renewedFrom;
+        if (areOldSegmentsFreed && pool.TryEndWiping())
+        {
+            IsRenewing = false;
+        }
         return !IsRenewing;
     }
 
-    /// <summary>Returns the path of a segment that the log needs and the directory lacks, or null. Any thread may call it.</summary>
+    /// <summary>
+    /// Returns the path of a segment that the log needs and the directory lacks, or null if none is missing. Any thread
+    /// may call it.
+    /// </summary>
     public string? FindMissingSegment(IFileSystem files, string directory)
     {
-        // Segments come and go meanwhile. One that the log had both before and after the listing must be in it.
+        // The loop adds and frees segments meanwhile. So check only those that the log had both before and after the
+        // listing: read Last before it, and First after it.
         long last = segments.Last;
         SortedSet<string> found = new(
             files.ListFiles(directory).Select(name => $"{directory}/{name}"),
@@ -366,7 +464,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         );
         for (long sequence = segments.First; sequence <= last; sequence++)
         {
-            if (SegmentHeader.PathOf(directory, sequence) is var path && !found.Contains(path))
+            string path = SegmentHeader.PathOf(directory, sequence);
+            if (!found.Contains(path))
             {
                 return path;
             }
@@ -375,11 +474,13 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         return null;
     }
 
+    /// <summary>Returns roughly how many bytes the entries after an index take on disk, once all are written.</summary>
     public long BytesAbove(long index) =>
         index >= LastIndex ? 0 : Math.Max(PendingBytes + segments.BytesFrom(index + 1), 0);
 
     /// <summary>
-    /// No batch may be out. Flushes the synced end and closes the files; batches that were not taken are not written.
+    /// Closes the log, after flushing the file that says how far it is durable (<see cref="SyncedEnd"/>). The log
+    /// writer must not be working on a batch. Batches that it has not taken are never written.
     /// </summary>
     public void Dispose()
     {
@@ -394,17 +495,22 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// The hint that a batch may carry: it speaks of the log in memory, so it must not come before the entries that it
-    /// speaks of. A crash between the two would call those committed which they supersede.
+    /// Returns the commit hint that a batch may record, or -1 for none. The hint covers only entries that this batch or
+    /// an earlier one writes (rule L7).
     /// </summary>
+    /// <remarks>
+    /// Suppose that entry 7 was replaced in memory and is committed, and the new version waits in the next batch. If
+    /// this batch said "committed up to 7", a crash between the two would leave the old entry 7 marked as committed.
+    /// </remarks>
     private long HintFor(long sequence)
     {
-        return sequence < anewSequence ? -1 : Math.Min(commitHint, unflushed.WrittenBy(sequence, LastIndex));
+        return sequence < installSequence ? -1 : Math.Min(commitHint, unflushed.WrittenBy(sequence, LastIndex));
     }
 
     /// <summary>
-    /// The entries from here on are superseded: in memory they are gone at once, those not yet taken are never written,
-    /// the rest stays in the stream behind the new ones.
+    /// Removes the entries from an index on, because the leader's entries replace them. They leave memory at once, and
+    /// those that the log writer has not taken are never written. The others stay in the stream on disk, where the
+    /// later records of the new entries supersede them.
     /// </summary>
     private void CutFrom(long first)
     {
@@ -417,6 +523,10 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         LastIndex = first - 1;
     }
 
+    /// <summary>
+    /// Drops the oldest entries from memory while the tail is too large. Unflushed entries always stay, because they
+    /// cannot be read back yet. Entries that are not applied stay up to a higher limit.
+    /// </summary>
     private void Evict()
     {
         while (
@@ -429,12 +539,16 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         }
     }
 
-    /// <summary>Not before the record of the base is flushed: until then a crash brings the former base back (L6).</summary>
+    /// <summary>
+    /// Frees the segments that hold no entry after the base, oldest first. It waits until the record of the base is
+    /// flushed, because until then a crash would bring back the former base, which needs those segments (rule L6).
+    /// </summary>
     private void FreeSegments()
     {
         if (baseSequence <= DurableSequence)
         {
-            // The index keeps the place of the last entry, which would hold an old segment until the next write.
+            // The log is empty, but the segment index still has the place of the last entry. That would keep an old
+            // segment alive until the next write, and a renewal must not wait for that.
             if (IsRenewing && BaseIndex == LastIndex)
             {
                 segments.RestartAt(BaseIndex);

@@ -1,47 +1,50 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Sizes of a <see cref="DurableLog"/>. The defaults are the product's; the simulator takes small ones to meet every
-/// boundary often.
+/// The sizes that a <see cref="DurableLog"/> works with. The product uses the defaults. The simulator uses small
+/// values, so that it crosses each boundary often.
 /// </summary>
 internal sealed record DurableLogOptions
 {
     /// <summary>
-    /// Size of a segment file in bytes; a multiple of 4 KiB. A batch that does not fit into one gets a segment of its
-    /// own size.
+    /// The size of a segment file in bytes, a multiple of 4 KiB. A batch that is too large for a segment gets a larger
+    /// one.
     /// </summary>
     public int SegmentBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// How far ahead of the writer a segment is filled with zeros: overwriting written space flushes 1.3 to 1.6 times
-    /// as fast as appending.
+    /// How many bytes of a segment are filled with zeros at a time, ahead of the writer. A flush of overwritten space
+    /// is 1.3 to 1.6 times as fast as a flush of appended space.
     /// </summary>
     public int ZeroFillBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// Bytes of entries at which a batch is full and the next one begins. One larger entry still goes, alone.
+    /// The bytes of entries at which a batch is full, and the next one starts. An entry is never split, so the last
+    /// entry of a batch may exceed this size.
     /// </summary>
     public int BatchBytes { get; init; } = 512 * 1024;
 
     /// <summary>
-    /// Bytes of entries kept in memory once they are durable and applied; older ones are read back from the segments.
+    /// The max bytes of entries that stay in memory once they are flushed and applied. Older entries are read back from
+    /// the segments.
     /// </summary>
     public long TailBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Bytes of entries kept in memory though they are not yet applied; beyond it those that are durable are read back,
-    /// too.
+    /// The max bytes of entries that stay in memory while they are not applied yet. Beyond this size, flushed entries
+    /// leave memory even before they are applied.
     /// </summary>
     public long UnappliedTailBytes { get; init; } = 96 * 1024 * 1024;
 
     /// <summary>
-    /// At most one place is kept per this many bytes of a segment; a read scans from the nearest one.
+    /// The distance in bytes between the places in a segment that the <see cref="SegmentIndex"/> remembers. A read
+    /// scans forward from the nearest place.
     /// </summary>
     public int IndexStrideBytes { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// Segments that wait to be written, with their space taken: the log's reserve on a full disk (S6). So many are
-    /// kept at all times; a freed one beyond them is deleted.
+    /// The number of spare files that are kept with their disk space allocated. They are the log's reserve on a full
+    /// disk (rule S6). A freed segment is deleted if there are enough spares.
     /// </summary>
     public int SpareSegments { get; init; } = 2;
 }

@@ -1,23 +1,26 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The newest entries, in memory: a ring over consecutive indexes [First, First + Count). Holds at least every entry
+/// Keeps the newest entries of the log in memory, in a ring buffer of consecutive indexes. It holds at least each entry
 /// that is not flushed yet.
 /// </summary>
 internal sealed class EntryTail(long first)
 {
-    /// <summary>What an entry costs beside its body.</summary>
+    /// <summary>The bytes of memory that are counted for an entry in addition to its body.</summary>
     private const int EntryBytes = 64;
 
     private Entry[] ring = new Entry[256];
     private int head;
 
+    /// <summary>The index of the oldest entry here. It equals <see cref="Next"/> if the tail is empty.</summary>
     public long First { get; private set; } = first;
 
     public int Count { get; private set; }
 
+    /// <summary>The approximate memory of all entries here, in bytes.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The index that the next appended entry must have.</summary>
     public long Next => First + Count;
 
     public ref readonly Entry this[long index] => ref ring[Slot(index)];
@@ -34,8 +37,8 @@ internal sealed class EntryTail(long first)
     }
 
     /// <summary>
-    /// The entries from <paramref name="from"/> to <paramref name="to"/> until <paramref name="maxBytes"/> of bodies are
-    /// exceeded, but at least one.
+    /// Returns the entries from <paramref name="from"/> to <paramref name="to"/>, inclusive, as far as their bodies fit
+    /// into <paramref name="maxBytes"/>. The first entry is always returned.
     /// </summary>
     public Entry[] Read(long from, long to, long maxBytes)
     {
@@ -58,7 +61,8 @@ internal sealed class EntryTail(long first)
     }
 
     /// <summary>
-    /// Forgets the entries from <paramref name="index"/> on; below First, the tail is empty and goes on there.
+    /// Removes the entries from <paramref name="index"/> on. If that is below <see cref="First"/>, the tail becomes
+    /// empty and continues at that index.
     /// </summary>
     public void CutFrom(long index)
     {
@@ -76,7 +80,7 @@ internal sealed class EntryTail(long first)
         }
     }
 
-    /// <summary>Forgets all; goes on at <paramref name="index"/>, which is beyond.</summary>
+    /// <summary>Removes all entries. The next appended entry must have <paramref name="index"/>.</summary>
     public void RestartAt(long index)
     {
         while (Count > 0)

@@ -2,14 +2,15 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>A segment file with an intact header.</summary>
-/// <param name="Sequence">Which of the log's segments it is.</param>
-/// <param name="Header">What it says.</param>
-/// <param name="Checksum">Seeds the chain of its records.</param>
+/// <summary>A segment file whose header was read and is intact.</summary>
+/// <param name="Sequence">The number of the segment in the log.</param>
+/// <param name="Header">The decoded header.</param>
+/// <param name="Checksum">The checksum of the header, which seeds the checksum of the first record.</param>
 internal readonly record struct FoundSegment(long Sequence, SegmentHeader Header, uint Checksum)
 {
     /// <summary>
-    /// All segments, oldest first. Only the newest may be unreadable, and only when nothing of it was ever flushed.
+    /// Reads the headers of all segments, and returns them oldest first. Only the newest segment may have a bad header,
+    /// and only if none of it is known to be flushed. That segment is left out.
     /// </summary>
     /// <exception cref="CorruptionException">A segment is missing, or its header is damaged.</exception>
     /// <exception cref="RaftException">CannotOpen: a segment belongs to another member.</exception>
@@ -56,7 +57,7 @@ internal readonly record struct FoundSegment(long Sequence, SegmentHeader Header
         return found;
     }
 
-    /// <summary>Null: its header is not intact.</summary>
+    /// <summary>Reads the header of a segment. Returns null if the header is not intact.</summary>
     private static FoundSegment? TryRead(
         IFileSystem files,
         string path,

@@ -2,16 +2,19 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Log;
 
-/// <summary>The log of a member that does not run. It is only read.</summary>
+/// <summary>Gives read-only access to the log of a member that is not running.</summary>
 internal interface IStoredLog : IDisposable
 {
     LogIdentity Identity { get; }
 
+    /// <summary>The term, the vote, the base and the last index, as of the end of the log.</summary>
     StreamState State { get; }
 
-    /// <summary>Ascending, from the one in force at the base to the newest.</summary>
+    /// <summary>The configurations, from the one in force at the base to the newest.</summary>
     IReadOnlyList<ConfigurationAt> Configurations { get; }
 
-    /// <summary>The entries from one index to another, about so many bytes of them, and at least one.</summary>
+    /// <summary>
+    /// Returns entries from the start of a range: about <paramref name="maxBytes"/> of them, and at least one.
+    /// </summary>
     IReadOnlyList<Entry> Read(long from, long to, long maxBytes);
 }

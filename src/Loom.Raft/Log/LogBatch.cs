@@ -4,7 +4,8 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Something in a batch that is not an entry; it stands before the entry at <paramref name="Before"/>.
+/// A record in a batch that is not an entry: a term with its vote, a new base, or a snapshot. It is written before the
+/// batch's entry at position <paramref name="Before"/>.
 /// </summary>
 internal readonly record struct LogMark(
     int Before,
@@ -16,22 +17,22 @@ internal readonly record struct LogMark(
 );
 
 /// <summary>
-/// What a snapshot's place in the log needs beside index and term (S3): what the entries that never were here would
-/// have said.
+/// What the log must know about a snapshot besides its index and term. The entries would have said it, but this log
+/// never had them (rule S3).
 /// </summary>
-/// <param name="ClusterTime">Cluster time of the last entry in the snapshot (T5).</param>
-/// <param name="ConfigurationIndex">Index of the configuration in force at the snapshot's.</param>
-/// <param name="Configuration">Bytes of ConfigurationCodec.</param>
+/// <param name="ClusterTime">The cluster time of the last entry in the snapshot (rule T5).</param>
+/// <param name="ConfigurationIndex">The index of the configuration that is in force at the snapshot.</param>
+/// <param name="Configuration">That configuration, as <c>ConfigurationCodec</c> encodes it.</param>
 internal sealed record SnapshotBase(long ClusterTime, long ConfigurationIndex, byte[] Configuration);
 
-/// <summary>
-/// Everything that one write and one flush make durable. The loop fills it, <see cref="DurableLog.TakeBatch"/> hands it
-/// to the log writer, which alone calls
-/// <see cref="Write"/> and then <see cref="Flush"/>; <see cref="DurableLog.Completed"/> takes it back. One batch is out
-/// at a time.
-/// The hand-over between the threads is the driver's queue; <see cref="Stage"/> only catches a driver that breaks the
-/// order.
-/// </summary>
+/// <summary>The entries and other records that one write and one flush make durable together.</summary>
+/// <remarks>
+/// <para>The loop fills a batch, and <see cref="DurableLog.TakeBatch"/> hands it to the log writer's thread. Only that
+/// thread calls <see cref="Write"/> and then <see cref="Flush"/>. <see cref="DurableLog.Completed"/> takes the batch
+/// back. The log writer has one batch at a time.</para>
+/// <para>The batch has no lock, so the host must pass it safely between the threads. <see cref="Stage"/> only detects
+/// calls in the wrong order.</para>
+/// </remarks>
 internal sealed class LogBatch
 {
     private readonly LogWriter writer;
@@ -48,42 +49,57 @@ internal sealed class LogBatch
         Flushed,
     }
 
-    /// <summary>The write sequence that its completion names (L7).</summary>
+    /// <summary>The number of this batch, by which its completion is reported (rule L7).</summary>
     public long Sequence { get; private set; }
 
-    /// <summary>Consecutive indexes.</summary>
+    /// <summary>The entries, which have consecutive indexes.</summary>
     internal List<Entry> Entries => entries;
 
     internal List<LogMark> Marks => marks;
 
-    /// <summary>Bytes of the records of its entries.</summary>
+    /// <summary>The bytes that the records of the entries take on disk.</summary>
     internal long EntryBytes { get; private set; }
 
-    /// <summary>Written with the batch when it is newer than the last one written; -1: none.</summary>
+    /// <summary>
+    /// The commit index to record with this batch, or -1 for none. It is written only if it is higher than the last one
+    /// written.
+    /// </summary>
     internal long CommitHint { get; set; }
 
     internal BatchStage Stage { get; private set; }
 
-    /// <summary>Where the writer put it: filled by Write, read by the loop after Flush.</summary>
+    /// <summary>
+    /// The place of the batch on disk. <see cref="Write"/> sets it, and the loop reads it after the flush.
+    /// </summary>
     internal LogPosition WrittenAt { get; set; }
 
+    /// <summary>The checksum of the record before this batch. A reader needs it to verify the batch.</summary>
     internal uint ChecksumBefore { get; set; }
 
-    /// <summary>Size of a segment that this batch began; 0 when it went into the current one.</summary>
+    /// <summary>
+    /// The size of the segment that this batch started, or 0 if the batch went into the current segment.
+    /// </summary>
     internal long StartedSegmentBytes { get; set; }
 
-    /// <summary>It begins a new segment although the current one has room, because the log is being renewed (L12).</summary>
+    /// <summary>
+    /// True if the batch must start a new segment even though the current one has room, because the log is being
+    /// renewed (rule L12).
+    /// </summary>
     internal bool BeginsRenewal { get; set; }
 
-    /// <summary>It is the unproven batch that a start has found: it may use the <see cref="RescueFile"/>.</summary>
+    /// <summary>
+    /// True if recovery found this batch on disk without proof of its flush, and writes it again. Such a batch may use
+    /// the <see cref="RescueFile"/>.
+    /// </summary>
     internal bool IsWrittenAgain { get; init; }
 
     /// <summary>
-    /// Log-writer thread: encodes and writes. What it throws, but for the first of these, goes to Completed.
+    /// Encodes the batch and writes it, without a flush. Only the log writer's thread calls it. The caller reports each
+    /// exception except <see cref="NoSpaceException"/> to <see cref="DurableLog.Completed"/>.
     /// </summary>
-    /// <exception cref="NoSpaceException">The disk is full and nothing was written: the log is as before and pauses;
-    /// call again when there may be space (S6).</exception>
-    /// <exception cref="IOException">The write failed; the log has failed with it (L1).</exception>
+    /// <exception cref="NoSpaceException">The disk is full. Nothing was written, so the caller may try again later
+    /// (rule S6).</exception>
+    /// <exception cref="IOException">The write failed, and the log has failed with it (rule L1).</exception>
     public void Write()
     {
         if (Stage != BatchStage.Taken)
@@ -94,8 +110,11 @@ internal sealed class LogBatch
         Advance(BatchStage.Taken, BatchStage.Written);
     }
 
-    /// <summary>Log-writer thread: fdatasync, then the synced end (L4). What it throws goes to Completed.</summary>
-    /// <exception cref="IOException">The flush failed; the log has failed with it (L1).</exception>
+    /// <summary>
+    /// Flushes the batch with fdatasync, and then records the new <see cref="SyncedEnd"/> (rule L4). Only the log
+    /// writer's thread calls it. The caller reports an exception to <see cref="DurableLog.Completed"/>.
+    /// </summary>
+    /// <exception cref="IOException">The flush failed, and the log has failed with it (rule L1).</exception>
     public void Flush()
     {
         if (Stage != BatchStage.Written)
@@ -126,7 +145,7 @@ internal sealed class LogBatch
 
     internal void Add(LogMark mark)
     {
-        // Two votes with nothing between them: the later one alone is what a reader would end with.
+        // Of two marks of one kind with nothing between them, such as two votes, a reader keeps only the later one.
         if (marks.Count > 0 && marks[^1].Before == mark.Before && marks[^1].Kind == mark.Kind)
         {
             marks[^1] = mark;
@@ -138,8 +157,8 @@ internal sealed class LogBatch
     }
 
     /// <summary>
-    /// Takes out entries that were superseded before they were ever written. Marks keep their order against what
-    /// remains.
+    /// Removes the entries from an index on, which were superseded before they were written. Marks keep their order
+    /// relative to the remaining entries.
     /// </summary>
     internal void CutFrom(long index)
     {

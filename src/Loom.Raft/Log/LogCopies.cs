@@ -3,24 +3,27 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>Consecutive entries of one term.</summary>
+/// <summary>A range of consecutive entries that have the same term.</summary>
 internal readonly record struct EntryRun(long First, long Last, long Term);
 
 /// <summary>
-/// What a member asks another one for. Index and term name an entry in all logs of a cluster, committed or not (L11).
-/// <code>u16 runs, each i64 first | i64 last | i64 term      u16 configurations, each u64 hash</code>
+/// A request for the entries and configurations that a damaged log has lost. An index and a term identify an entry in
+/// all logs of a cluster, whether it is committed or not (rule L11).
+/// <code>
+/// u16 runs, each i64 first | i64 last | i64 term      u16 configurations, each u64 hash
+/// </code>
 /// </summary>
-/// <param name="Runs">Descending, and at most <see cref="MaxRuns"/>.</param>
-/// <param name="Configurations">Hashes of their bytes.</param>
+/// <param name="Runs">The wanted entries, the newest first, in at most <see cref="MaxRuns"/> ranges.</param>
+/// <param name="Configurations">The hashes of the bytes of the wanted configurations.</param>
 internal sealed record WantedEntries(IReadOnlyList<EntryRun> Runs, IReadOnlyList<ulong> Configurations)
 {
     public const int MaxRuns = 2000;
 
     public long Count => Runs.Sum(run => run.Last - run.First + 1) + Configurations.Count;
 
-    /// <summary>The newest of these entries, as many as one request takes.</summary>
-    /// <param name="descending">Their indexes.</param>
-    /// <param name="terms">Knows them.</param>
+    /// <summary>Builds a request for the newest of these entries, as many as fit into one request.</summary>
+    /// <param name="descending">The indexes of the entries, the highest first.</param>
+    /// <param name="terms">The terms of the log's entries.</param>
     public static WantedEntries Of(IEnumerable<long> descending, TermRuns terms)
     {
         List<EntryRun> runs = [];
@@ -75,6 +78,7 @@ internal sealed record WantedEntries(IReadOnlyList<EntryRun> Runs, IReadOnlyList
         return writer.Written.ToArray();
     }
 
+    /// <summary>Returns whether the request asks for an entry with this index and term.</summary>
     public bool Names(in Entry entry)
     {
         int at = Bisection.First(0, Runs.Count, (Runs, entry.Index), static (at, s) => s.Runs[at].First <= s.Index);
@@ -83,21 +87,28 @@ internal sealed record WantedEntries(IReadOnlyList<EntryRun> Runs, IReadOnlyList
 }
 
 /// <summary>
-/// What one log has of the entries that a member lacks (L11). They are read from the files, so a member gives them also
-/// while its own log is damaged.
-/// <code>i64 base index | i64 base term | i32 entries, each a blob as in a record | u16 configurations, each a blob</code>
+/// The response to <see cref="WantedEntries"/>: those of the wanted entries that one log has (rule L11). They are read
+/// straight from the files, so a member can respond even while its own log is damaged.
+/// <code>
+/// i64 base index | i64 base term | i32 entries, each a blob as in a record
+/// u16 configurations, each a blob
+/// </code>
 /// </summary>
-/// <param name="Base">Of that log. The entries up to it are committed, and its member has their state or waits for it.</param>
-/// <param name="Entries">In no order.</param>
-/// <param name="Configurations">Bytes of ConfigurationCodec.</param>
+/// <param name="Base">The base of the responding log. The entries up to it are committed, and that member has their
+/// state or is waiting for it.</param>
+/// <param name="Entries">The entries that were found, in no particular order.</param>
+/// <param name="Configurations">The configurations that were found, as <c>ConfigurationCodec</c> encodes them.</param>
 internal sealed record LogCopies((long Index, long Term) Base, List<Entry> Entries, List<byte[]> Configurations)
 {
     public const string Topic = "loom.log";
 
-    // A response ends with the entry that passes this.
+    // A response ends with the entry that takes it to this size.
     private const int EnoughBytes = 4 << 20;
 
-    /// <summary>Any thread, also beside the writer of that log. A log of another cluster has none.</summary>
+    /// <summary>
+    /// Searches the segment files for the wanted entries. Any thread may call it, even while the log is being written.
+    /// It finds nothing in the log of another cluster.
+    /// </summary>
     public static LogCopies Find(IFileSystem files, string directory, ulong clusterId, WantedEntries wanted)
     {
         LogCopies found = new(BaseOf(files, directory, clusterId), [], []);

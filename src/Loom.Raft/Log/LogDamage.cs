@@ -2,10 +2,12 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>What is said of a log that is damaged or another member's, and what an operator does about it.</summary>
+/// <summary>
+/// Builds the errors for a log that is damaged or belongs to another member, with advice for the operator.
+/// </summary>
 internal static class LogDamage
 {
-    /// <summary>For a log that cannot be repaired.</summary>
+    /// <summary>The advice for an operator whose log cannot be repaired.</summary>
     public const string StartOver =
         "Keep the data directory: it may hold the last copy of the data. A member that hears a quorum of others is filled from them by itself. Otherwise see what is left with loom recover, or restore a backup (docs/operate/restore.md).";
 

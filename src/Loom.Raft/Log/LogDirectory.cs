@@ -4,22 +4,22 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>Makes and opens the log of a member in its directory.</summary>
+/// <summary>Creates a member's log in its directory, or opens the log and recovers it from a crash.</summary>
 internal static class LogDirectory
 {
     /// <summary>
-    /// Makes the log of a new member, whose record 0 is the initial configuration (N5); durable on return. What a
-    /// formation that did not finish left behind is removed;
-    /// a log that holds an entry, a term or a vote is refused.
+    /// Creates the log of a new member, with the initial configuration as record 0 (rule N5). The log is durable on
+    /// return. Files of a formation that did not finish are removed first. But if the directory has a log with an
+    /// entry, a term or a vote, the call fails.
     /// </summary>
-    /// <param name="files">Where.</param>
-    /// <param name="directory">Of the log.</param>
-    /// <param name="identity">Whose.</param>
+    /// <param name="files">The file system.</param>
+    /// <param name="directory">The directory of the log.</param>
+    /// <param name="identity">The cluster and the member that own the log.</param>
     /// <param name="initial">The initial configuration.</param>
-    /// <param name="saltSeed">Random.</param>
-    /// <param name="options">Sizes.</param>
-    /// <param name="start">Behind which entry it begins: the last one of a backup that the cluster begins from, or
-    /// none.</param>
+    /// <param name="saltSeed">A random number, from which the salts of the segments are derived.</param>
+    /// <param name="options">The sizes, or null for the defaults.</param>
+    /// <param name="start">The last entry of the backup from which the cluster starts, or the default if there is no
+    /// backup.</param>
     public static RecoveredLog Create(
         IFileSystem files,
         string directory,
@@ -39,7 +39,7 @@ internal static class LogDirectory
         }
         RemoveUnfinished(files, directory, start);
 
-        // The synced end first, at (0, 0): until it has moved, nothing that follows counts as a log.
+        // Create the synced end first, at (0, 0). Until it has moved, the segments do not count as a log.
         SyncedEnd.Create(files, directory, identity);
         StreamState state = new(start, ConfigurationCodec.Encode(initial));
         using (SyncedEnd synced = SyncedEnd.Open(files, directory, identity))
@@ -74,10 +74,10 @@ internal static class LogDirectory
     }
 
     /// <summary>
-    /// Opens the log of a member that was formed. Everything it reports is flushed (L5); writing goes on in a fresh
-    /// segment (L2).
+    /// Opens the log of a member whose cluster has formed, and cuts off a write that a crash has torn. All that the
+    /// result reports is flushed (rule L5). New batches go into a fresh segment (rule L2).
     /// </summary>
-    /// <exception cref="CorruptionException">Damage below the end that was flushed, or missing files (L4).</exception>
+    /// <exception cref="CorruptionException">A flushed record is damaged, or a file is missing (rule L4).</exception>
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
     /// <exception cref="IOException">A file operation failed.</exception>
     public static RecoveredLog Open(
@@ -157,11 +157,11 @@ internal static class LogDirectory
         }
         else if (names.Any(n => SegmentHeader.SequenceOf(n) is not null))
         {
-            // Throws: a log whose synced end is missing is damaged, not unfinished.
+            // This throws, because a log without its synced end is damaged, and not just unfinished.
             SyncedEnd.Open(files, directory, identity: null).Dispose();
         }
 
-        // Segments before the synced end: a crash in between must leave what this method will clean up again.
+        // Delete the synced end last. A crash in between then leaves a state that this method can clean up again.
         foreach (string name in names.OrderBy(n => n == SyncedEnd.FileName))
         {
             files.Delete($"{directory}/{name}");

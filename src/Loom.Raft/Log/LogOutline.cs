@@ -3,25 +3,33 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// All that a log says at its synced end, but the entries themselves (L11). It stands beside the synced end, apart from
-/// the segments. So a member with a damaged log still knows its vote, and the term of each entry that it has lost.
+/// A summary of a log at its <see cref="SyncedEnd"/>: everything except the entries themselves. It is stored in the
+/// file of the synced end, apart from the segments. So a member with damaged segments still knows its vote, and the
+/// term of each entry that it has lost (rule L11).
 /// <code>
-/// u8 closed | u32 checksum of the last record | i64 term | u64 vote | i64 base | i64 last index | i64 commit hint | i64 cluster time
-/// u16 runs, each i64 first index | i64 term          u16 configurations, each i64 index | u64 XxHash3 of its bytes
+/// u8 closed | u32 checksum of the last record | i64 term | u64 vote | i64 base | i64 last index
+/// i64 commit hint | i64 cluster time
+/// u16 runs, each i64 first index | i64 term
+/// u16 configurations, each i64 index | u64 XxHash3 of its bytes
 /// </code>
 /// </summary>
-/// <param name="State">Once it was stored, its configurations have no bytes.</param>
-/// <param name="Checksum">Of the last record: the chain goes on from it.</param>
+/// <param name="State">The state of the log. In a decoded outline, the configurations have only hashes and no
+/// bytes.</param>
+/// <param name="Checksum">The checksum of the last record, which seeds the checksum of the next one.</param>
 internal readonly record struct LogOutline(StreamState State, uint Checksum)
 {
-    // The newest ones fit into one block. The entries before them cannot be repaired, only dropped.
+    // Only the newest runs and configurations are stored, so that the outline fits into one block. Entries before them
+    // cannot be repaired, only dropped.
     private const int MaxRuns = 128;
     private const int MaxConfigurations = 64;
 
-    /// <summary>The member closed its log here, so nothing was written behind.</summary>
+    /// <summary>True if the member closed its log at this point, so nothing was written after it.</summary>
     public bool IsClosed { get; init; }
 
-    /// <summary>The base of the log. That of <see cref="State"/> is higher where not all runs or configurations fitted.</summary>
+    /// <summary>
+    /// The real base of the log. The base of <see cref="State"/> is higher if not all runs or configurations fitted
+    /// into the outline.
+    /// </summary>
     public long BaseIndex { get; init; } = State.BaseIndex;
 
     public void Encode(WireWriter writer)

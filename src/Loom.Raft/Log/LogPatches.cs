@@ -2,34 +2,39 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>Entries that an open log cannot read back.</summary>
-/// <param name="First">The entry that was asked for.</param>
-/// <param name="Last">The last one that stands behind the same damage.</param>
-/// <param name="Wanted">All of them, with their terms.</param>
-/// <param name="Error">Names the file and the offset.</param>
+/// <summary>Describes entries that an open log cannot read back from its segments.</summary>
+/// <param name="First">The index of the first entry that could not be read.</param>
+/// <param name="Last">The index of the last entry that the same damage makes unreadable.</param>
+/// <param name="Wanted">The request for copies of all these entries.</param>
+/// <param name="Error">The error, which names the file and the offset.</param>
 internal sealed record UnreadableEntries(long First, long Last, WantedEntries Wanted, CorruptionException Error);
 
 /// <summary>
-/// Reads the segments of an open log, with copies in place of damaged entries (L11). The copies stay in memory until their
-/// entries leave the log: a flushed block is never written again (L3). A start before that repairs the files.
+/// Reads entries from the segments of an open log, and uses copies from other members in place of damaged ones
+/// (rule L11). The copies stay in memory until their entries leave the log, because a flushed block is never
+/// overwritten (rule L3). If the member restarts before that, the start repairs the files.
 /// </summary>
 internal sealed class LogPatches(LogSegments segments, TermRuns terms)
 {
-    // Beyond it the copies are dropped, and fetched again when a read needs them.
+    // Beyond this size all copies are dropped. They are fetched again when a read needs them.
     private const long MaxBytes = 64L << 20;
 
     private readonly Dictionary<long, Entry> copies = [];
     private long bytes;
 
-    /// <summary>What the last read that failed has met. Null: no read waits for a copy.</summary>
+    /// <summary>The damage that the last failed read has found, or null if no read waits for a copy.</summary>
     public UnreadableEntries? Damage { get; private set; }
 
-    /// <summary>As <see cref="SegmentReader.Read"/>, but it ends before a damaged entry, even with none.</summary>
-    /// <param name="from">The first entry.</param>
-    /// <param name="to">The last entry.</param>
-    /// <param name="stored">The last entry that is read from the segments at all.</param>
-    /// <param name="maxBytes">Of the bodies.</param>
-    /// <param name="into">Empty.</param>
+    /// <summary>
+    /// Reads entries like <see cref="SegmentReader.Read"/>, but stops before a damaged entry that has no copy. So it
+    /// may return no entry at all.
+    /// </summary>
+    /// <param name="from">The index of the first entry.</param>
+    /// <param name="to">The index of the last entry.</param>
+    /// <param name="stored">The index of the last entry that is not in memory. No copy of a later one is
+    /// requested.</param>
+    /// <param name="maxBytes">The max bytes of the bodies. It is reduced by what was read.</param>
+    /// <param name="into">An empty list, which receives the entries.</param>
     public void Read(long from, long to, long stored, ref long maxBytes, List<Entry> into)
     {
         while (
@@ -70,7 +75,9 @@ internal sealed class LogPatches(LogSegments segments, TermRuns terms)
         }
     }
 
-    /// <summary>Only these entries are still in the log.</summary>
+    /// <summary>
+    /// Drops the copies, and the reported damage, outside the range of entries that are still in the log.
+    /// </summary>
     public void Keep(long first, long last)
     {
         Damage = Damage?.First >= first && Damage.Last <= last ? Damage : null;

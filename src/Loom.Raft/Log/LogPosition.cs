@@ -1,6 +1,6 @@
 namespace Loom.Raft.Log;
 
-/// <summary>A place in the record stream: a segment's sequence and an offset in its file.</summary>
+/// <summary>A place in the log on disk: the number of a segment, and a byte offset in its file.</summary>
 internal readonly record struct LogPosition(long Sequence, long Offset) : IComparable<LogPosition>
 {
     public int CompareTo(LogPosition other) =>

@@ -4,12 +4,16 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Makes durable what a scan has read, before any of it is reported (L5): after a kill, the scan has read the page
-/// cache. First <see cref="Flush"/>, then <see cref="Settle"/>.
+/// Makes durable what a <see cref="LogScan"/> has read, before the member reports any of it (rule L5). After a process
+/// was killed, the scan may have read records that are only in the page cache, and that the next power cut would lose.
+/// Call <see cref="Flush"/> first, and then <see cref="Settle"/>.
 /// </summary>
 internal sealed class LogRecovery(IFileSystem files, string directory, LogScan scan)
 {
-    /// <summary>Removes segments that were never reported, and flushes the others and the directory.</summary>
+    /// <summary>
+    /// Removes the segments from which no batch was ever reported as flushed. Then flushes the other segments and the
+    /// directory.
+    /// </summary>
     public void Flush()
     {
         foreach (string name in files.ListFiles(directory))
@@ -34,13 +38,16 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
     }
 
     /// <summary>
-    /// What is intact behind the proven end is written once more, into a fresh segment, and flushed there. Flushing it
-    /// where it lies is not enough: if the process ended because a flush had failed, the kernel has marked those pages
-    /// clean, reads them back from memory and flushes nothing.
-    /// The old copy stays until the new one is flushed; then it is behind the end that the new segment's header names.
-    /// On a full disk the fresh segment is the <see cref="RescueFile"/>.
-    /// Then the last segment's unused rest is cut off (L2).
+    /// Writes the intact records after the proven end again, into a fresh segment, and flushes them there. Then cuts
+    /// off the unused rest of the last old segment (rule L2).
     /// </summary>
+    /// <remarks>
+    /// <para>To flush those records in place is not enough. If the process ended because a flush had failed, the kernel
+    /// has marked their pages as clean. It then serves them from memory, and a flush writes nothing.</para>
+    /// <para>The old copy stays until the new one is flushed. After that it is ignored, because the new segment's
+    /// header says that the old segment ends before it. On a full disk, the <see cref="RescueFile"/> becomes the fresh
+    /// segment.</para>
+    /// </remarks>
     public void Settle(LogWriter writer)
     {
         if (scan.Unproven.Count > 0)

@@ -3,15 +3,15 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// What the records of a log say, taken in one after the other: the state of the stream, the terms, and where each
-/// entry stands. Refuses records that contradict each other. Reads no file.
+/// Replays the records of a log in order, to rebuild its state, its terms and the place of each entry. It throws if
+/// records contradict each other. It reads no file itself.
 /// </summary>
-/// <param name="directory">Of the log, for messages.</param>
-/// <param name="index">Learns the places.</param>
+/// <param name="directory">The directory of the log, for error messages.</param>
+/// <param name="index">Receives the places of the entries.</param>
 internal sealed class LogReplay(string directory, SegmentIndex index)
 {
-    // [available + 1, State.LastIndex] were met as entries; what lies before is in segments freed long ago and must be
-    // below the base.
+    // The entries after this index, up to State.LastIndex, were found as records. Earlier ones were in segments that
+    // have been freed, so they must be at or below the base.
     private long available;
     private long batchFirst;
     private long batchLast;
@@ -19,12 +19,12 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     private StreamState? restated;
     private int configurationsToCome;
 
-    /// <summary>Only after the first restatement.</summary>
+    /// <summary>The state after the records so far. It exists only once the first restatement has been read.</summary>
     public StreamState State => state!;
 
     public SegmentIndex Index => index;
 
-    /// <summary>The segment has begun with a whole restatement.</summary>
+    /// <summary>True once the current segment's restatement has been read, with all its configurations.</summary>
     public bool IsRestated => restated is not null && configurationsToCome <= 0;
 
     public void BeginSegment()
@@ -33,7 +33,9 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
         configurationsToCome = 0;
     }
 
-    /// <summary>Everything but the head of a batch.</summary>
+    /// <summary>
+    /// Replays one record of the segment with this sequence. It takes any kind of record except the head of a batch.
+    /// </summary>
     public void Accept(ScannedRecord record, long sequence)
     {
         ReadOnlySpan<byte> payload = record.Payload;
@@ -66,7 +68,7 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
         }
     }
 
-    /// <summary>The batch whose records were accepted last began at this place.</summary>
+    /// <summary>Tells the index where the batch starts whose records were just replayed.</summary>
     public void EndBatch(long sequence, long offset, uint checksumBefore)
     {
         if (batchFirst != 0)
@@ -77,8 +79,9 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     }
 
     /// <summary>
-    /// Every entry behind the base must have been met. The base whose record freed the oldest segments may be in the
-    /// unproven batch: a power cut can lose the synced end, but not the batch.
+    /// Throws unless each entry after the base was found. It also looks at the unproven batch, which may hold the base
+    /// that allowed the oldest segments to be freed. That happens if a power cut loses the update of the synced end,
+    /// but not the batch.
     /// </summary>
     public void RequireAllEntries(IEnumerable<UnprovenRecord> unproven, long oldestSegment)
     {
@@ -117,8 +120,8 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     }
 
     /// <summary>
-    /// The oldest segment's restatement is where the state comes from; every later one must say what the records before
-    /// it say.
+    /// Replays a part of a segment's restatement. The restatement of the oldest segment sets the initial state. Each
+    /// later one must agree with the records before it.
     /// </summary>
     private void AcceptRestatement(ScannedRecord record, long sequence)
     {

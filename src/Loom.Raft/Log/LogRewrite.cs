@@ -3,18 +3,22 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Writes a repaired log into new segments beside the damaged ones, and puts it in force with the synced end (L11).
-/// A gap in the sequence parts the two. So a log that a crash leaves with both does not open, and is repaired again.
+/// Writes a repaired log into new segments beside the damaged ones, and switches to it by replacing the file of the
+/// synced end (rule L11). One segment number is skipped between the two logs. So if a crash leaves both, the log does
+/// not open, and is repaired again.
 /// </summary>
 internal static class LogRewrite
 {
-    /// <summary>Durable on return. It needs the space of the log once more.</summary>
-    /// <param name="files">Where.</param>
-    /// <param name="directory">Of the log.</param>
-    /// <param name="log">It must be repairable.</param>
-    /// <param name="saltSeed">Random.</param>
-    /// <param name="options">Sizes.</param>
-    /// <exception cref="IOException">A file operation failed. The log holds what it held.</exception>
+    /// <summary>
+    /// Replaces the damaged log with the repaired one, durably. It needs enough free space for a second copy of the
+    /// log.
+    /// </summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="directory">The directory of the log.</param>
+    /// <param name="log">The gathered entries. <see cref="DamagedLog.IsRepairable"/> must be true.</param>
+    /// <param name="saltSeed">A random number, from which the salts of the segments are derived.</param>
+    /// <param name="options">The sizes of segments and batches.</param>
+    /// <exception cref="IOException">A file operation failed. The log has lost nothing by that.</exception>
     public static void Run(
         IFileSystem files,
         string directory,
@@ -23,7 +27,7 @@ internal static class LogRewrite
         DurableLogOptions options
     )
     {
-        // These were never reported, or are of a repair that did not finish.
+        // Later segments were never reported as flushed, or are left from a repair that did not finish.
         Delete(files, directory, sequence => sequence > log.LastSegment);
         LogPosition gap = new(log.LastSegment + 1, 0);
         using (log)

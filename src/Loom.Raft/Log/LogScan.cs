@@ -2,15 +2,16 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>A segment file of the log.</summary>
+/// <summary>The number and the size of one segment file of the log.</summary>
 internal readonly record struct SegmentFile(long Sequence, long Bytes);
 
-/// <summary>An intact record behind the proven end of the log.</summary>
+/// <summary>An intact record after the proven end of the log. It is not known whether the record was flushed.</summary>
 internal readonly record struct UnprovenRecord(RecordKind Kind, byte[] Payload);
 
 /// <summary>
-/// Reads every segment of a log from the oldest on, follows the chain to its proven end, and keeps what is intact
-/// behind it. Refuses damage (L4). Changes nothing.
+/// Reads and verifies all segments of a log, from the oldest to the end that is known to be flushed
+/// (<see cref="ProvenEnd"/>). It keeps the intact records after that end separately. It throws if a flushed record is
+/// damaged (rule L4), and it changes no file.
 /// </summary>
 internal sealed class LogScan
 {
@@ -24,20 +25,22 @@ internal sealed class LogScan
         Content = new LogReplay(directory, new SegmentIndex(indexStrideBytes));
     }
 
-    /// <summary>What the records say, up to the proven end.</summary>
+    /// <summary>The result of replaying the records up to the proven end.</summary>
     public LogReplay Content { get; }
 
     public List<SegmentFile> Segments { get; } = [];
 
-    /// <summary>Where the proven stream ends, and the checksum of its last record.</summary>
+    /// <summary>The place up to which the log is known to be flushed.</summary>
     public LogPosition End { get; private set; }
 
+    /// <summary>The checksum of the last record before <see cref="End"/>.</summary>
     public uint EndChecksum { get; private set; }
 
-    /// <summary>What is intact behind the proven end, at most one batch.</summary>
+    /// <summary>The intact records after the proven end. They are at most one batch.</summary>
     public IReadOnlyList<UnprovenRecord> Unproven => unproven;
 
-    /// <exception cref="CorruptionException">Damage.</exception>
+    /// <summary>Scans the log in a directory.</summary>
+    /// <exception cref="CorruptionException">A flushed record is damaged, or a segment is missing.</exception>
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
     public static LogScan Read(
         IFileSystem files,
@@ -71,10 +74,10 @@ internal sealed class LogScan
     }
 
     /// <summary>
-    /// Takes the intact records behind the proven end into <see cref="Content"/>. A caller that reports them to others
-    /// must have written them once more.
+    /// Replays the intact records after the proven end into <see cref="Content"/>. A caller that reports them to other
+    /// members must first write them again and flush them (rule L5).
     /// </summary>
-    /// <param name="at">Where they stand.</param>
+    /// <param name="at">The place of their batch on disk.</param>
     public void AcceptUnproven(LogPosition at)
     {
         foreach ((RecordKind kind, byte[] payload) in unproven)
@@ -83,10 +86,12 @@ internal sealed class LogScan
         }
     }
 
-    /// <param name="file">The segment.</param>
-    /// <param name="segment">Its header.</param>
-    /// <param name="limit">Up to where its records were flushed.</param>
-    /// <param name="linked">The checksum that the next segment names; null: it is the last one.</param>
+    /// <summary>Verifies and replays the flushed records of one segment.</summary>
+    /// <param name="file">The segment's file.</param>
+    /// <param name="segment">The segment's header.</param>
+    /// <param name="limit">The offset up to which its records were flushed.</param>
+    /// <param name="linked">The checksum that its last record must have according to the next segment, or null if there
+    /// is no next segment.</param>
     private void ReadSegment(IFile file, FoundSegment segment, long limit, uint? linked)
     {
         SegmentScan scan = new(file, SegmentHeader.BlockBytes, segment.Checksum, limit, window);

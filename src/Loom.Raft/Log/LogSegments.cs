@@ -1,10 +1,11 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The segment files of an open log: which entries they hold, how many bytes they take, and which of them may go.
+/// Tracks the segment files of an open log: which entries they hold, how large they are, and which of them may be
+/// freed.
 /// </summary>
-/// <param name="files">Oldest first.</param>
-/// <param name="index">Where their entries stand.</param>
+/// <param name="files">The existing segments, the oldest first.</param>
+/// <param name="index">Knows where each entry is in these files.</param>
 /// <param name="reader">Reads the entries back.</param>
 /// <param name="pool">Takes the files that are not needed any more.</param>
 internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, SegmentReader reader, SegmentPool pool)
@@ -19,19 +20,23 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
     /// <summary>The sequence of the newest file that is flushed. Any thread may read it.</summary>
     public long Last => Volatile.Read(ref last);
 
-    /// <summary>Bytes of all files.</summary>
+    /// <summary>The total size of the files, in bytes.</summary>
     public long SizeBytes { get; private set; } = files.Sum(f => f.Bytes);
 
     /// <inheritdoc cref="SegmentReader.Read"/>
     public void Read(long from, long to, ref long maxBytes, List<Entry> into) =>
         reader.Read(from, to, ref maxBytes, into);
 
-    /// <summary>The last entry that is read from the same place as this one; long.MaxValue: all later ones are.</summary>
+    /// <summary>
+    /// Returns the last index that a read reaches from the same starting place as this entry, or long.MaxValue if that
+    /// is the newest place. Damage at this entry also hides those entries.
+    /// </summary>
     public long ReachOf(long entry) => index.Find(entry).ReachesTo;
 
-    /// <summary>Learns where the log writer put a batch.</summary>
-    /// <param name="batch">Flushed.</param>
-    /// <param name="isSuperseded">Its entries are of a log that has begun anew since.</param>
+    /// <summary>Records where the log writer has put a batch.</summary>
+    /// <param name="batch">A batch that is flushed.</param>
+    /// <param name="isSuperseded">True if a snapshot has since replaced the whole log, so the batch's entries no longer
+    /// count.</param>
     public void Add(LogBatch batch, bool isSuperseded)
     {
         if (batch.StartedSegmentBytes > 0)
@@ -54,15 +59,16 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
         }
     }
 
-    /// <summary>Entries up to here are not of the log any more.</summary>
+    /// <summary>Forgets the places of the entries up to a new base.</summary>
     public void DropBelow(long baseIndex) => index.DropBelow(baseIndex);
 
-    /// <summary>The log begins anew behind this entry.</summary>
+    /// <summary>Forgets the places of all entries, because the log starts empty after a new base.</summary>
     public void RestartAt(long baseIndex) => index.Clear(baseIndex);
 
     /// <summary>
-    /// Frees the files that hold nothing behind the base, oldest first. The base's record must be flushed. The newest
-    /// segment has a flushed restatement, so everything older than the first needed entry is restated or superseded.
+    /// Frees the files that hold no entry after the base, oldest first. The record of that base must be flushed. The
+    /// newest segment always stays, and its flushed restatement keeps the vote and all else that the freed files said
+    /// (rule L6).
     /// </summary>
     public void Free(long baseIndex)
     {
@@ -77,7 +83,7 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
         }
     }
 
-    /// <summary>About how many bytes hold the entries from here on.</summary>
+    /// <summary>Returns roughly how many bytes of the files hold the entries from an index on.</summary>
     public long BytesFrom(long entry)
     {
         if (index.TryFind(entry) is not { } place)

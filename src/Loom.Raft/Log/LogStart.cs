@@ -1,10 +1,10 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Behind which entry a new log begins: what comes before it is in the state that the cluster begins with (a backup).
-/// The default: behind none.
+/// The entry after which a new log starts. For a cluster that starts from a backup, it is the backup's last entry. The
+/// default value means an empty cluster.
 /// </summary>
-/// <param name="Index">Index of that entry.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="ClusterTime">Cluster time there (T5).</param>
+/// <param name="Index">The index of that entry.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="ClusterTime">The cluster time in that entry (rule T5).</param>
 internal readonly record struct LogStart(long Index, long Term, long ClusterTime);

@@ -5,13 +5,20 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>
-/// Puts batches into segments: one write and one fdatasync each. Owned by the log-writer thread; the loop reaches it
-/// only through a <see cref="LogBatch"/>.
-/// Invariants: at most one batch is written and not yet flushed, so <c>vouched</c> (the end flushed last) is where the
-/// batch before ended, and whatever a crash tears lies behind it;
-/// a batch begins on a fresh block, and no block that was flushed is written again (L3).
-/// </summary>
+/// <summary>Writes batches into segment files, with one write and one fdatasync for each batch.</summary>
+/// <remarks>
+/// <para>After a crash, recovery must tell a torn write, which it may cut off, from damage to flushed records. So the
+/// head of each batch records the end that was flushed before it (it "vouches" for that end), and each flush updates
+/// the <see cref="SyncedEnd"/> (rule L4).</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>At most one batch is written and not yet flushed. So a batch vouches for the end of the previous batch, and a
+/// crash can tear only what comes after that end.</item>
+/// <item>Each batch starts on a fresh block, and a flushed block is never written again. So a torn write cannot destroy
+/// acknowledged records (rule L3).</item>
+/// </list>
+/// <para>The log writer's thread owns this object. The loop reaches it only through a <see cref="LogBatch"/>.</para>
+/// </remarks>
 internal sealed class LogWriter : IDisposable
 {
     private const int KeepBufferBytes = 2 * 1024 * 1024;
@@ -26,32 +33,42 @@ internal sealed class LogWriter : IDisposable
     private readonly StreamState state;
     private readonly WireWriter buffer = new(64 * 1024, KeepBufferBytes);
 
-    /// <summary>A salt never comes twice in one life, and two lives do not share them.</summary>
+    /// <summary>Generates the salts of segments. No salt repeats within a process, or in the next process.</summary>
     private readonly SeededRandom salts;
 
     private IFile? segment;
+
+    /// <summary>The previous segment, which is closed after the first flush of the new one.</summary>
     private IFile? finished;
     private long sequence;
     private uint segmentChecksum;
     private long capacity;
+
+    /// <summary>
+    /// The offset up to which the current segment has been written before, with zeros or old records.
+    /// </summary>
     private long filledTo;
     private long offset;
     private uint checksum;
+
+    /// <summary>The end of the last flushed batch, which the head of the next batch records.</summary>
     private LogPosition vouched;
     private bool segmentIsNew;
     private bool spareWanted;
     private Exception? failure;
 
-    /// <param name="files">Where.</param>
-    /// <param name="directory">The raft directory.</param>
-    /// <param name="identity">Whose.</param>
-    /// <param name="options">Sizes.</param>
-    /// <param name="pool">Files for new segments.</param>
-    /// <param name="synced">The synced end; the writer owns it.</param>
-    /// <param name="state">What the stream says up to <paramref name="end"/>.</param>
-    /// <param name="end">Where the stream ends; every open goes on in a fresh segment (L2).</param>
-    /// <param name="checksum">Checksum of its last record.</param>
-    /// <param name="saltSeed">Random.</param>
+    /// <summary>Creates a writer that continues the log after <paramref name="end"/>.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="directory">The directory of the log.</param>
+    /// <param name="identity">The cluster and the member that own the log.</param>
+    /// <param name="options">The sizes of segments.</param>
+    /// <param name="pool">Supplies the files for new segments.</param>
+    /// <param name="synced">The file of the synced end. The writer disposes it.</param>
+    /// <param name="state">What the records up to <paramref name="end"/> say.</param>
+    /// <param name="end">The end of the existing records. The first batch goes into a fresh segment after it
+    /// (rule L2).</param>
+    /// <param name="checksum">The checksum of the last existing record.</param>
+    /// <param name="saltSeed">A random number, from which the salts of the segments are derived.</param>
     public LogWriter(
         IFileSystem files,
         string directory,
@@ -82,6 +99,7 @@ internal sealed class LogWriter : IDisposable
 
     private LogOutline Outline => new(state, checksum);
 
+    /// <summary>Encodes a batch and writes it without a flush, into a new segment if necessary.</summary>
     public void Write(LogBatch batch)
     {
         ThrowIfFailed();
@@ -125,14 +143,14 @@ internal sealed class LogWriter : IDisposable
         }
         catch (NoSpaceException) when (!begun)
         {
-            // Space is taken for a whole segment before anything of it is written, and here it was not to be had.
-            // Nothing has changed: the batch is tried again (S6).
+            // The space is allocated before anything is written, and that has failed. So nothing has changed, and the
+            // caller may retry the batch (rule S6).
             throw;
         }
         catch (Exception e)
         {
-            // No space inside a segment, where it was taken, comes from a file system that does not overwrite in place:
-            // half of the batch may be written, so it is no pause.
+            // A write into allocated space can run out of space only if the file system does not overwrite in place.
+            // Half of the batch may be written then, so that too is a failure, and not a reason to retry.
             failure = e is NoSpaceException ? new IOException(e.Message, e) : e;
             if (failure != e)
             {
@@ -142,6 +160,7 @@ internal sealed class LogWriter : IDisposable
         }
     }
 
+    /// <summary>Flushes the batch that was just written, and records the new synced end.</summary>
     public void Flush()
     {
         ThrowIfFailed();
@@ -168,13 +187,18 @@ internal sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>At open, when nothing had to be written again: everything up to here is flushed.</summary>
+    /// <summary>
+    /// Durably records that the log is flushed up to its end. Recovery calls it if no batch had to be written again.
+    /// </summary>
     public void MarkSynced() => synced.Settle(vouched, Outline);
 
     /// <inheritdoc cref="RescueFile.Prepare"/>
     public void PrepareRescue() => rescue.Prepare();
 
-    /// <summary>After the last batch: the next start may rely on the synced end even after a power cut (L4).</summary>
+    /// <summary>
+    /// Flushes the synced end and closes the files, so that the next start can rely on the synced end even after a
+    /// power cut (rule L4).
+    /// </summary>
     public void Dispose()
     {
         try
@@ -220,8 +244,8 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// The file of the next segment, large enough for its restatement and this batch, with all of its space taken. A
-    /// crash that leaves it without a header is undone by recovery.
+    /// Returns the file for the next segment, with enough space allocated for its restatement and this batch. If a
+    /// crash leaves the file without a header, recovery removes it.
     /// </summary>
     /// <exception cref="NoSpaceException">There is no space for it; nothing has changed.</exception>
     private NewSegment Obtain(long batchBytes, bool mayUseRescue)
@@ -246,8 +270,8 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Takes the space that a start needs to write this batch once more. The first batch of a segment needs none: a
-    /// start drops it if it is unproven (L5).
+    /// Reserves the space that recovery would need to write this batch again. The first batch of a segment needs none,
+    /// because recovery drops that batch if its flush is not proven (rule L5).
     /// </summary>
     private void HoldRescue(long batchBytes)
     {
@@ -265,10 +289,9 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Goes on in a new segment: its header and its restatement (L6) are put into the buffer before the batch, so that
-    /// one write and one flush cover all.
-    /// The segment before is flushed to its end, which is what the header's link and the restatement's <c>vouched</c>
-    /// say.
+    /// Switches to a new segment. Its header and its restatement (rule L6) go into the buffer before the batch, so that
+    /// one write and one flush cover them all. The previous segment is flushed to its end, and both the header and the
+    /// head of the restatement record that end.
     /// </summary>
     private void StartSegment(NewSegment next)
     {
@@ -375,8 +398,9 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// The writer reached the end of what is filled: zeros up to the next step go out with this batch, so that the
-    /// batches after it overwrite. A filled spare needs none of it.
+    /// Fills the next part of the segment with zeros, once the writer has passed the filled part. The zeros are flushed
+    /// with this batch, so that later batches overwrite them, which flushes faster. A spare that is already filled does
+    /// not need this.
     /// </summary>
     private void FillAhead()
     {

@@ -4,15 +4,17 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// What a log says at its very end, found without its older records (L11): the <see cref="LogOutline"/>, and the
-/// batches behind it. After a power cut there may be many, because the outline is not flushed.
+/// The state of a log at its very end, found without reading its older records, which may be damaged (rule L11). It
+/// comes from the <see cref="LogOutline"/> and the batches after it. After a power cut there may be many such batches,
+/// because the outline is not flushed with each batch.
 /// </summary>
-/// <param name="Identity">Whose log it is.</param>
-/// <param name="Outline">With those batches taken in.</param>
-/// <param name="Position">Where their chain ends.</param>
+/// <param name="Identity">The cluster and the member that own the log.</param>
+/// <param name="Outline">The stored outline, updated with the later batches.</param>
+/// <param name="Position">The place where the intact records of those batches end.</param>
 internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, LogPosition Position)
 {
-    /// <summary>Changes nothing. Null: the outline is lost, or the batches behind it cannot be read.</summary>
+    /// <summary>Reads the end of a log, and changes no file.</summary>
+    /// <returns>The end, or null if the outline is lost or the batches after it cannot be read.</returns>
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
     public static OutlinedEnd? Read(IFileSystem files, string directory, LogIdentity? identity)
     {
@@ -29,10 +31,13 @@ internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, Log
         }
     }
 
-    /// <summary>Whether no flushed batch is hidden behind this end. Such a batch may hold a vote or an acknowledged entry.</summary>
+    /// <summary>
+    /// Returns whether it is certain that damage hides no flushed batch after this end. Such a batch could hold a vote
+    /// or an acknowledged entry.
+    /// </summary>
     public bool IsProven(IFileSystem files, string directory)
     {
-        // Damage that takes the last block may have taken all later batches, too.
+        // Damage that has destroyed the last block may have destroyed all later batches too.
         bool hasLastBlock = false;
         foreach (long sequence in (long[])[Position.Sequence, Position.Sequence + 1])
         {

@@ -2,22 +2,26 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>
-/// Finds out how far a log is known to be flushed, and tells a torn tail from damage, which it refuses (L4). Changes
-/// nothing.
-/// </summary>
+/// <summary>Finds out how far a log is known to be flushed. That place is called the proven end.</summary>
+/// <remarks>
+/// A bad record after the proven end is a write that a crash has torn, and may be cut off. A bad record before it is
+/// damage. To cut there would silently drop acknowledged entries, so this class throws (rule L4). It changes no file.
+/// </remarks>
 internal static class ProvenEnd
 {
     /// <summary>
-    /// The newest of the synced end, what the last batch vouches for, and the link of a following segment.
-    /// The intact records behind it are at most one batch. Segments that begin behind it are taken off the list. The
-    /// synced end is flushed before a new segment's first batch is reported, so these segments were never reported.
+    /// Returns the proven end, which is the latest of three places: the synced end, the end that the last batch vouches
+    /// for, and the end that the header of a following segment names. At most one batch is intact after it.
     /// </summary>
-    /// <param name="files">Where.</param>
-    /// <param name="directory">Of the log.</param>
+    /// <remarks>
+    /// Segments that start after the proven end are removed from <paramref name="found"/>. No batch of theirs was ever
+    /// reported as flushed, because the synced end is flushed before a segment's first batch is reported.
+    /// </remarks>
+    /// <param name="files">The file system.</param>
+    /// <param name="directory">The directory of the log.</param>
     /// <param name="found">All segments, oldest first.</param>
-    /// <param name="syncedEnd">What the file of the synced end says.</param>
-    /// <param name="window">Buffer to read through.</param>
+    /// <param name="syncedEnd">The position in the file of the synced end.</param>
+    /// <param name="window">A buffer for reading.</param>
     public static LogPosition Find(
         IFileSystem files,
         string directory,
@@ -63,15 +67,18 @@ internal static class ProvenEnd
         throw LogDamage.At(directory, syncedEnd.Sequence, 0, "no segment holds an intact restatement");
     }
 
-    /// <summary>What ends before the end that was flushed is damaged, not torn.</summary>
+    /// <summary>
+    /// Returns whether intact records end before the place that is known to be flushed, which means damage and not a
+    /// torn write.
+    /// </summary>
     public static bool MustBeWhole(LogPosition end, LogPosition flushed)
     {
         return end < flushed;
     }
 
     /// <summary>
-    /// Looks for heads of batches behind the end of the chain: one of them was written only after everything up to its
-    /// <c>vouched</c> was flushed.
+    /// Returns whether a batch after the end of the intact records vouches for a later end. Its head was written only
+    /// after that end was flushed, so the bad record in between is damage.
     /// </summary>
     private static bool IsVouched(IFile file, uint segmentChecksum, LogPosition end)
     {

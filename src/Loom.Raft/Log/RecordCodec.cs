@@ -4,50 +4,58 @@ using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Log;
 
-/// <summary>Kinds of records in a segment. Values are on disk: never renumber.</summary>
+/// <summary>The kinds of records in a segment. The values are stored on disk, so never renumber them.</summary>
 internal enum RecordKind : byte
 {
-    /// <summary>Head of a batch.</summary>
+    /// <summary>The head of a batch, with its size and the end that was flushed before it.</summary>
     Batch = 1,
 
     /// <summary>
-    /// First record of a segment: everything that segments before it said, but entries (L6). Followed by its
-    /// configurations.
+    /// The start of a segment's content. It repeats all that earlier segments said, except their entries, so that those
+    /// segments can be freed (rule L6). Its configurations follow as records of their own.
     /// </summary>
     Restatement = 2,
 
-    /// <summary>A configuration of a restatement.</summary>
+    /// <summary>One configuration of a restatement.</summary>
     Configuration = 3,
     HardState = 4,
     Entry = 5,
     CommitHint = 6,
 
-    /// <summary>The snapshot base moved: entries up to it are no longer part of the log.</summary>
+    /// <summary>A new base. The entries up to it are no longer part of the log.</summary>
     Base = 7,
 
     /// <summary>
-    /// The log begins anew at a snapshot (S3): nothing that stands before this record is part of it any more.
+    /// A snapshot that replaces the whole log. No entry before this record counts any more (rule S3).
     /// </summary>
     Snapshot = 8,
 }
 
 /// <summary>
-/// A record: <c>u32 checksum | u32 length of the payload | u8 kind | payload</c>. The checksum is a CRC-32C over all
-/// that follows it, seeded with the checksum of the record before it in the segment, of the first one with the header's
-/// (L2): a record is valid only at the end of its own chain. All integers are little-endian.
+/// Encodes and decodes the records of a segment. A record is <c>u32 checksum | u32 length of the payload | u8 kind |
+/// payload</c>, and all integers are little-endian. The payloads are:
 /// <code>
-/// Batch          u64 vouched segment | u64 vouched offset | u32 bytes, padding included | u32 records that follow | u32 head checksum      (L3, L4)
-/// Restatement    i64 base index | i64 base term | i64 last index | i64 commit hint | i64 term | u64 vote | u32 configurations | i64 cluster time of the last index
+/// Batch          u64 vouched segment | u64 vouched offset | u32 bytes, padding included
+///                u32 records that follow | u32 head checksum
+/// Restatement    i64 base index | i64 base term | i64 last index | i64 commit hint | i64 term | u64 vote
+///                u32 configurations | i64 cluster time of the last index
 /// Configuration  i64 index | bytes of ConfigurationCodec
 /// HardState      i64 term | u64 vote
 /// Entry          i64 index | i64 term | i64 cluster time | u8 kind | body
 /// CommitHint     i64 index
 /// Base           i64 index | i64 term
-/// Snapshot       i64 index | i64 term | i64 cluster time | i64 index of the configuration in force there | bytes of ConfigurationCodec
+/// Snapshot       i64 index | i64 term | i64 cluster time | i64 index of the configuration in force there
+///                bytes of ConfigurationCodec
 /// </code>
-/// The head checksum (seeded with the header's, over the batch's offset and its fields) can be verified without the
-/// chain: behind a broken record it still proves what was flushed.
 /// </summary>
+/// <remarks>
+/// <para>The checksum is a CRC-32C of the rest of the record. It is seeded with the checksum of the previous record, or
+/// with that of the segment's header for the first record. So the records form a chain, and an old record in a recycled
+/// file is never taken for a new one (rule L2).</para>
+/// <para>The head checksum of a batch covers its offset and its fields, and is seeded with the header's checksum. It
+/// can be verified without the chain, so a batch after a broken record still proves what was flushed (rules L3 and
+/// L4).</para>
+/// </remarks>
 internal static class RecordCodec
 {
     public const int HeadBytes = 9;
@@ -61,16 +69,19 @@ internal static class RecordCodec
     public const int BaseRecordBytes = HeadBytes + 16;
     public const int SnapshotHeaderBytes = 32;
 
-    /// <summary>No payload is larger: a longer length is damage, and never a reason to allocate.</summary>
+    /// <summary>
+    /// The max size of a payload. A larger length on disk is treated as damage, so that no buffer is allocated for it.
+    /// </summary>
     public const int MaxPayloadBytes = 256 * 1024 * 1024;
 
     public static long RoundUpToBlock(long bytes) =>
         (bytes + SegmentHeader.BlockBytes - 1) / SegmentHeader.BlockBytes * SegmentHeader.BlockBytes;
 
     /// <summary>
-    /// Completes a record whose payload is written at <paramref name="record"/>[HeadBytes..]; returns its checksum, the
-    /// next one's seed.
+    /// Writes the checksum, the length and the kind into a record whose payload is already in place after
+    /// <see cref="HeadBytes"/>.
     /// </summary>
+    /// <returns>The record's checksum, which is the seed for the next record.</returns>
     public static uint Seal(Span<byte> record, RecordKind kind, uint chain)
     {
         BinaryPrimitives.WriteInt32LittleEndian(record[4..], record.Length - HeadBytes);
@@ -80,13 +91,15 @@ internal static class RecordCodec
         return checksum;
     }
 
-    /// <summary>The checksum that a record must have after <paramref name="chain"/>.</summary>
+    /// <summary>
+    /// Returns the checksum that a record must have if the previous record's checksum is <paramref name="chain"/>.
+    /// </summary>
     public static uint Checksum(ReadOnlySpan<byte> record, uint chain)
     {
         return Crc32C.Continue(chain, record[4..]);
     }
 
-    /// <summary>Bytes of a mark's record.</summary>
+    /// <summary>Returns the size of a mark's record, in bytes.</summary>
     public static int SizeOf(in LogMark mark) =>
         mark.Kind switch
         {
@@ -114,7 +127,7 @@ internal static class RecordCodec
         }
     }
 
-    /// <summary>The mark of a HardState, Base or Snapshot record.</summary>
+    /// <summary>Decodes the payload of a HardState, Base or Snapshot record.</summary>
     public static LogMark ReadMark(RecordKind kind, ReadOnlySpan<byte> payload, int before = 0)
     {
         WireReader reader = new(payload);
@@ -139,7 +152,8 @@ internal static class RecordCodec
     }
 
     /// <summary>
-    /// The entry of a payload, with a body of its own (L10); without one when <paramref name="withBody"/> is false.
+    /// Decodes the payload of an entry. The body is copied into a new array (rule L10), or left empty if
+    /// <paramref name="withBody"/> is false.
     /// </summary>
     public static Entry ReadEntry(ReadOnlySpan<byte> payload, bool withBody = true) =>
         new(
@@ -151,7 +165,10 @@ internal static class RecordCodec
         );
 }
 
-/// <summary>The payload of a <see cref="RecordKind.Batch"/> record.</summary>
+/// <summary>
+/// The payload of a <see cref="RecordKind.Batch"/> record: the end that was flushed before the batch was written, the
+/// batch's size with padding, and the number of its other records.
+/// </summary>
 internal readonly record struct BatchHead(LogPosition Vouched, int Bytes, int Records)
 {
     private const int CheckedBytes = 24;
@@ -175,8 +192,8 @@ internal readonly record struct BatchHead(LogPosition Vouched, int Bytes, int Re
     }
 
     /// <summary>
-    /// Looks at a block without knowing the chain: is it the head of a batch of this segment, and what did it vouch for
-    /// (L4)?
+    /// Decodes a block if it starts with the intact head of a batch of this segment. It does not need the previous
+    /// record, so it also works after damage (rule L4).
     /// </summary>
     public static bool TryDecodeAlone(ReadOnlySpan<byte> record, uint segmentChecksum, long offset, out BatchHead head)
     {

@@ -4,20 +4,20 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Whose log it is: in every segment's header and beside the synced end, so that a file of another member is refused by
-/// name.
+/// The cluster and the member that own a log. Each segment's header and the file of the synced end record them, so that
+/// another member's file is refused with an error that names its owner.
 /// </summary>
 internal readonly record struct LogIdentity(ulong ClusterId, MemberId MemberId);
 
-/// <summary>An opened log and what its records say. Everything in it is flushed (L5).</summary>
-/// <param name="Log">Ready for appends and reads; dispose it last.</param>
-/// <param name="HardState">Newest term and vote.</param>
-/// <param name="CommitHint">How far it was known to be committed, at most the last index. A hint: it may be
-/// old.</param>
-/// <param name="Configurations">Ascending, from the one in force at the base to the newest in the log (L6); never
-/// empty.</param>
-/// <param name="LastClusterTime">Cluster time at the last index: of its entry, or of the base when the log holds none
-/// (T5).</param>
+/// <summary>A log that was just opened, and what its records say. All of it is flushed (rule L5).</summary>
+/// <param name="Log">The log, ready for appends and reads. Dispose it last.</param>
+/// <param name="HardState">The newest term and vote.</param>
+/// <param name="CommitHint">The index up to which the log was known to be committed. It may be out of date, and is at
+/// most the last index.</param>
+/// <param name="Configurations">The configurations, from the one in force at the base to the newest. There is at least
+/// one (rule L6).</param>
+/// <param name="LastClusterTime">The cluster time in the last entry, or at the base if the log has no entries
+/// (rule T5).</param>
 internal sealed record RecoveredLog(
     DurableLog Log,
     HardState HardState,
@@ -29,5 +29,5 @@ internal sealed record RecoveredLog(
     public LogSummary Summary => new(Configurations, CommitHint, Log.LastIndex);
 }
 
-/// <summary>What a member tells its peers of its log.</summary>
+/// <summary>The facts about its log that a member reports to its peers.</summary>
 internal sealed record LogSummary(IReadOnlyList<ConfigurationAt> Configurations, long CommitHint, long LastIndex);

@@ -2,28 +2,35 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>
-/// The file raft/rescue: the space in which a start on a full disk writes the unproven batch once more (L5, S6).
-/// Invariant: a batch that a start may find unproven is written only while this file, durably, has room for it.
-/// A start that finds no other space makes a segment of the file. The log then pauses until it has a new one.
-/// The content means nothing, like a spare's (L2). Owned by the log writer.
-/// </summary>
+/// <summary>Reserves disk space in the file raft/rescue, so that a member can start on a full disk.</summary>
+/// <remarks>
+/// <para>A start may find a last batch whose flush is not proven, and must write that batch again into a fresh segment
+/// (rule L5). If it finds no other space, it turns this file into the segment. The log then pauses until it has a new
+/// rescue file (rule S6).</para>
+/// <para>Invariant: a batch that a start may have to write again is written only while this file durably has room for
+/// it.</para>
+/// <para>The file's content does not matter, like that of a spare segment (rule L2). The log writer owns this
+/// object.</para>
+/// </remarks>
 internal sealed class RescueFile(IFileSystem files, string directory, DurableLogOptions options, SegmentPool pool)
 {
     public const string FileName = "rescue";
 
     private readonly string path = $"{directory}/{FileName}";
 
-    // The file grows in such steps: 2 MiB hold every batch of the default limits.
+    // The file grows in steps of this size. With the default limits that is 2 MiB, which is enough for every batch.
     private readonly long step = Math.Max(
         4 * SegmentHeader.BlockBytes,
         RecordCodec.RoundUpToBlock(options.SegmentBytes / 8)
     );
 
-    // Flushed in this life of the process: what an earlier life took may be in the page cache only.
+    // The size that this process has flushed. Space that an earlier process allocated may be only in the page cache.
     private long heldBytes;
 
-    /// <summary>At open: takes the space before the disk can run full. Where there is none, the next batch asks again.</summary>
+    /// <summary>
+    /// Allocates the file when the log opens, before the disk can fill up. If there is no space, the next batch tries
+    /// again.
+    /// </summary>
     public void Prepare()
     {
         try
@@ -32,12 +39,13 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
         }
         catch (NoSpaceException)
         {
-            // The member comes up all the same.
+            // The member can start without the file.
         }
     }
 
-    /// <summary>Makes sure that the file has so many bytes, durably.</summary>
-    /// <exception cref="NoSpaceException">Neither the disk nor a spare has them; the file is as before.</exception>
+    /// <summary>Makes sure that the file durably has at least this size.</summary>
+    /// <exception cref="NoSpaceException">The disk is full, and no spare segment can be used instead. The file is
+    /// unchanged.</exception>
     public void Hold(long bytes)
     {
         if (bytes <= heldBytes)
@@ -54,7 +62,7 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
         }
         catch (NoSpaceException) when (bytes <= options.SegmentBytes)
         {
-            // Without this the log would pause while its reserve is unused.
+            // Use a spare segment. Otherwise the log would pause while its reserve is unused.
             if (pool.TryTake() is not { } spare)
             {
                 throw;
@@ -68,7 +76,9 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
         heldBytes = file.Length;
     }
 
-    /// <summary>Fills the file with zeros. After a full disk it may be a former segment, with that segment's entries.</summary>
+    /// <summary>
+    /// Fills the file with zeros. After a full disk it may be a former segment, and still hold old entries.
+    /// </summary>
     public void Wipe()
     {
         if (!files.FileExists(path))
@@ -85,7 +95,9 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
         file.Flush();
     }
 
-    /// <summary>At open: makes a segment of the file. Returns its length, which is at least as asked.</summary>
+    /// <summary>
+    /// Renames the file to a segment, during recovery. Returns its length, which is at least <paramref name="bytes"/>.
+    /// </summary>
     /// <exception cref="NoSpaceException">The file is missing or too short, and the disk is full.</exception>
     public long Become(string segment, long bytes)
     {
@@ -97,9 +109,10 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     }
 
     /// <summary>
-    /// A start was cut off after it had made a segment of the file. If that segment were deleted, another file could
-    /// take its space. False: the rescue file is there, and the segment is not needed.
+    /// Renames an unfinished segment back to the rescue file, after an earlier start was interrupted while using it. If
+    /// the segment were deleted, another file could take its space.
     /// </summary>
+    /// <returns>False if the rescue file exists, so that the segment is not needed.</returns>
     public static bool TryTakeBack(IFileSystem files, string directory, string segment)
     {
         string path = $"{directory}/{FileName}";

@@ -6,16 +6,18 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The first block of a segment (L2). Its checksum, which covers the salt, seeds the chain of the records that follow.
+/// The first block of a segment file. Its checksum covers a random salt, and seeds the checksums of the records that
+/// follow. So old records in a recycled file are not valid under a new header (rule L2).
 /// <code>
-/// 0 u32 magic "LMSG" | 4 u16 format = 2 | 6 u16 zero | 8 u64 cluster id | 16 u64 member id | 24 u64 sequence | 32 u64
-/// salt
-/// 40 u64 end of the records in the segment before | 48 u32 checksum of the last record there | 52 u32 CRC-32C of bytes
-/// 0 to 51 | zeros to 4096
+/// 0 u32 magic "LMSG" | 4 u16 format = 2 | 6 u16 zero | 8 u64 cluster id | 16 u64 member id
+/// 24 u64 sequence | 32 u64 salt | 40 u64 end of the records in the previous segment
+/// 48 u32 checksum of the last record there | 52 u32 CRC-32C of bytes 0 to 51 | zeros to 4096
 /// </code>
-/// The link to the segment before (bytes 40 to 51) tells a later open where that one's records end, though its last
-/// batch may have been torn and cut.
 /// </summary>
+/// <remarks>
+/// Bytes 40 to 51 link to the previous segment. They tell a later start where that segment's records end, even if its
+/// last batch was torn and cut off.
+/// </remarks>
 internal readonly record struct SegmentHeader(
     LogIdentity Identity,
     long Sequence,
@@ -33,7 +35,7 @@ internal readonly record struct SegmentHeader(
 
     public static string PathOf(string directory, long sequence) => $"{directory}/{FileName(sequence)}";
 
-    /// <summary>The sequence that a file name of <see cref="FileName"/> holds, or null.</summary>
+    /// <summary>Returns the sequence in a segment's file name, or null if the name is not that of a segment.</summary>
     public static long? SequenceOf(string fileName) =>
         fileName.Length == 20
         && fileName.EndsWith(".log", StringComparison.Ordinal)
@@ -46,13 +48,14 @@ internal readonly record struct SegmentHeader(
             ? sequence
             : null;
 
-    /// <summary>The sequences of the segments in a directory, ascending.</summary>
+    /// <summary>Returns the sequences of the segments in a directory, in ascending order.</summary>
     public static long[] SequencesIn(IFileSystem files, string directory) =>
         [.. files.ListFiles(directory).Select(SequenceOf).OfType<long>().Order()];
 
     /// <summary>
-    /// The checksums that may seed the chain of a segment whose header may be damaged: the stored one, and that of the
-    /// fields. None: the header is intact, and of another cluster or segment.
+    /// Returns the possible seeds for the records of a segment whose header may be damaged: the stored checksum, and
+    /// the one computed from the fields. The result is empty if the header is intact, but belongs to another cluster or
+    /// segment.
     /// </summary>
     public static uint[] SeedsOf(ReadOnlySpan<byte> block, ulong clusterId, long sequence)
     {
@@ -66,7 +69,7 @@ internal readonly record struct SegmentHeader(
             : [];
     }
 
-    /// <summary>Fills one block and returns the checksum that seeds the chain.</summary>
+    /// <summary>Writes the header into a block. Returns its checksum, which is the seed for the first record.</summary>
     public uint Encode(Span<byte> block)
     {
         block[..BlockBytes].Clear();
@@ -84,8 +87,9 @@ internal readonly record struct SegmentHeader(
     }
 
     /// <summary>
-    /// False when the block is not an intact header. Another format is refused by name (decision 0030), only once its
-    /// checksum has proven that it is one.
+    /// Decodes a block, or returns false if it is not an intact header. It throws for an intact header of another
+    /// format, with an error that names the format (decision 0030). The checksum is verified first, so that damage is
+    /// not mistaken for another format.
     /// </summary>
     public static bool TryDecode(string path, ReadOnlySpan<byte> block, out SegmentHeader header, out uint checksum)
     {

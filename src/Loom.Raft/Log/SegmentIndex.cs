@@ -1,21 +1,27 @@
 namespace Loom.Raft.Log;
 
-/// <summary>Where a scan for an entry may start: a batch, and the checksum before it.</summary>
+/// <summary>
+/// A place from which entries can be read: the start of a batch, with its first index and the checksum of the record
+/// before it.
+/// </summary>
 internal readonly record struct EntryPlace(long FirstIndex, long Sequence, long Offset, uint ChecksumBefore);
 
 /// <summary>
-/// A sparse map from entries to places: one per segment and stride, and one wherever the stream does not go on with the
-/// next index.
-/// Invariant: places ascend in index and in position; between a place and the next one the stream holds the entries
-/// [place.FirstIndex, next.FirstIndex) once each, in order (and perhaps, behind them, some that were superseded).
+/// Finds the place on disk from which to scan for an entry. The index is sparse: it keeps one place for each segment,
+/// one more every <paramref name="strideBytes"/>, and one wherever a batch does not continue with the next index.
 /// </summary>
+/// <remarks>
+/// Invariant: the places ascend both in index and in position. From one place on, the stream holds each entry before
+/// the next place's first index exactly once, in order. Superseded entries may follow them.
+/// </remarks>
 internal sealed class SegmentIndex(int strideBytes)
 {
     private readonly List<EntryPlace> places = [];
     private long streamLast = -1;
 
     /// <summary>
-    /// A batch with the entries [first, last] was written or read at a place behind all earlier ones.
+    /// Records a batch with the entries from <paramref name="first"/> to <paramref name="last"/>. Batches must be added
+    /// in their order on disk.
     /// </summary>
     public void Add(long first, long last, long sequence, long offset, uint checksumBefore)
     {
@@ -33,7 +39,9 @@ internal sealed class SegmentIndex(int strideBytes)
         streamLast = last;
     }
 
-    /// <summary>The place to scan from for an entry, and the last index that this scan can reach.</summary>
+    /// <summary>
+    /// Returns the place from which to scan for an entry, and the last index for which that scan is valid.
+    /// </summary>
     public (EntryPlace Place, long ReachesTo) Find(long index)
     {
         int at = PlaceOf(index);
@@ -44,7 +52,7 @@ internal sealed class SegmentIndex(int strideBytes)
         return (places[at], at + 1 < places.Count ? places[at + 1].FirstIndex - 1 : long.MaxValue);
     }
 
-    /// <summary>The nearest place at or before an entry, or null when it is not on disk.</summary>
+    /// <summary>Returns the nearest place at or before an entry, or null if there is none.</summary>
     public EntryPlace? TryFind(long index)
     {
         int at = PlaceOf(index);
@@ -52,7 +60,8 @@ internal sealed class SegmentIndex(int strideBytes)
     }
 
     /// <summary>
-    /// The oldest segment that holds an entry behind <paramref name="baseIndex"/>; long.MaxValue when none does.
+    /// Returns the oldest segment that is needed for the entries after <paramref name="baseIndex"/>, or long.MaxValue
+    /// if the index is empty.
     /// </summary>
     public long OldestNeeded(long baseIndex)
     {
@@ -71,7 +80,7 @@ internal sealed class SegmentIndex(int strideBytes)
         }
     }
 
-    /// <summary>The log begins anew behind <paramref name="baseIndex"/>.</summary>
+    /// <summary>Forgets all places, because the log starts empty after <paramref name="baseIndex"/>.</summary>
     public void Clear(long baseIndex)
     {
         places.Clear();

@@ -4,20 +4,22 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// A file that waits to become a segment. Its space is taken; when it is filled, writing it is overwriting, which
-/// flushes faster.
+/// A file that is ready to become a segment, with its disk space allocated. <paramref name="IsFilled"/> says that all
+/// of it has been written before, which makes later flushes faster.
 /// </summary>
 internal readonly record struct SpareSegment(string Name, bool IsFilled);
 
 /// <summary>
-/// Spare files that wait to become segments. They are taken from the disk or recycled from the log's old end, and
-/// filled with zeros before they are needed.
-/// The loop frees segments, the log writer takes spares, and one thread at a time calls <see cref="PrepareAhead"/>. The
-/// lock covers the lists, never an I/O operation.
-/// The spares are also the log's reserve (S6). On a full disk the log goes on until they are used up, and then pauses.
-/// It writes only into space that was taken before.
-/// A spare's content does not matter: a segment's header and chain make old records unreadable (L2).
+/// Keeps spare files ready to become segments, so that the log writer need not wait for a new file. A spare is either
+/// newly allocated and then filled with zeros, or a segment that the log has freed.
 /// </summary>
+/// <remarks>
+/// <para>The spares are also the log's reserve, because the log writes only into space that is already allocated. On a
+/// full disk it continues until the spares are used up, and then pauses (rule S6).</para>
+/// <para>A spare's content does not matter, because old records are not valid under a new header (rule L2).</para>
+/// <para>The loop frees segments, the log writer takes spares, and one thread at a time calls
+/// <see cref="PrepareAhead"/>. The lock protects the lists, and is never held during I/O.</para>
+/// </remarks>
 internal sealed class SegmentPool(IFileSystem files, string directory, DurableLogOptions options) : IDisposable
 {
     private const string Prefix = "spare-";
@@ -34,14 +36,16 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     private string fillingName = "";
     private long filledTo;
     private long nextSpare;
+
+    /// <summary>True if a filled spare will be needed soon, and there is none.</summary>
     private bool wanted;
     private volatile bool shortOfSpace;
     private Exception? failure;
 
-    /// <summary>The last <see cref="PrepareAhead"/> found no space for a spare.</summary>
+    /// <summary>True if the last <see cref="PrepareAhead"/> found no disk space for a spare.</summary>
     public bool IsShortOfSpace => shortOfSpace;
 
-    /// <summary><see cref="PrepareAhead"/> has something to do.</summary>
+    /// <summary>True if <see cref="PrepareAhead"/> has something to do.</summary>
     public bool HasWork
     {
         get
@@ -59,8 +63,9 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     private bool IsMissing => ready.Count + unwiped.Count + (filling is null ? 0 : 1) < options.SpareSegments;
 
     /// <summary>
-    /// At open: keeps whole spares, deletes the rest. What is in them is not known: a power cut may have come between
-    /// taking and filling.
+    /// Takes over the spare files that exist when the log opens. It keeps those of full size, as many as are needed,
+    /// and deletes the rest. They count as not filled, because a power cut may have come between allocating and
+    /// filling.
     /// </summary>
     public void Adopt(IReadOnlyList<string> names)
     {
@@ -84,16 +89,18 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Log-writer thread: a file of this size to rename; where none waits, a new one.</summary>
-    /// <exception cref="NoSpaceException">Neither a spare nor space for a file is there.</exception>
+    /// <summary>
+    /// Returns a spare of this size, or allocates a new file if none is ready. The log writer's thread calls it.
+    /// </summary>
+    /// <exception cref="NoSpaceException">There is no spare, and no space for a new file.</exception>
     public SpareSegment Take(long bytes) => (bytes == options.SegmentBytes ? TryTake() : null) ?? Create(bytes);
 
-    /// <summary>Log-writer thread: a spare to rename; null: none waits.</summary>
+    /// <summary>Returns a spare, or null if none is ready. The log writer's thread calls it.</summary>
     public SpareSegment? TryTake()
     {
         while (TakeNext() is { } spare)
         {
-            // Spares are large and look unused, so a clean-up script deletes them first.
+            // Spares are large and look unused, so a clean-up script may well have deleted this one.
             if (files.FileExists($"{directory}/{spare.Name}"))
             {
                 return spare;
@@ -117,8 +124,9 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Log-writer thread: gives a spare that was taken its new path.</summary>
-    /// <exception cref="NoSpaceException">The directory has no room for the name; the spare waits again.</exception>
+    /// <summary>Renames a spare that was taken. The log writer's thread calls it.</summary>
+    /// <exception cref="NoSpaceException">The directory has no room for the name. The spare is back in the
+    /// pool.</exception>
     public void Rename(SpareSegment spare, string path)
     {
         try
@@ -132,7 +140,10 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Log-writer thread: the current segment is half full.</summary>
+    /// <summary>
+    /// Asks for a spare to be filled with zeros. The log writer's thread calls it when the current segment is half
+    /// full.
+    /// </summary>
     public void WantSpare()
     {
         lock (gate)
@@ -141,7 +152,10 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Loop thread: this segment holds nothing that is needed. In ascending order (L6).</summary>
+    /// <summary>
+    /// Queues a segment that the log no longer needs, to be recycled or deleted. The loop calls it, for the oldest
+    /// segment first (rule L6).
+    /// </summary>
     public void Free(long sequence)
     {
         lock (gate)
@@ -151,10 +165,13 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     }
 
     /// <summary>
-    /// One step of work, on any one thread at a time: recycles what was freed, keeps as many spares as there should be,
-    /// fills one that will be needed soon.
-    /// False: nothing to do, or no space to do it. Another I/O error fails the log at its next write (L1).
+    /// Does one step of background work: it recycles a freed segment, creates a missing spare, or fills a part of a
+    /// spare that will be needed soon. Any one thread at a time may call it.
     /// </summary>
+    /// <returns>
+    /// False if there was nothing to do, no space, or an I/O error. Such an error fails the log at its next write
+    /// (rule L1).
+    /// </returns>
     public bool PrepareAhead()
     {
         shortOfSpace = false;
@@ -204,7 +221,9 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Loop thread: from now on each spare is filled with zeros before it is used, so that no old entry stays in it.</summary>
+    /// <summary>
+    /// From now on, fills each spare with zeros before it is used, so that no old entry stays in it. The loop calls it.
+    /// </summary>
     public void BeginWiping()
     {
         lock (gate)
@@ -215,7 +234,10 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Loop thread: returns true, and ends the wiping, if no freed segment and no spare holds an old entry.</summary>
+    /// <summary>
+    /// Ends the wiping and returns true, if no freed segment and no spare holds an old entry any more. The loop calls
+    /// it.
+    /// </summary>
     public bool TryEndWiping()
     {
         lock (gate)
@@ -275,8 +297,8 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     }
 
     /// <summary>
-    /// Each renaming is flushed before the next: a crash that kept a later one alone would leave a hole in the sequence
-    /// of segments.
+    /// Turns a freed segment into a spare, or deletes it. The directory is flushed each time, because a crash that kept
+    /// only a later change would leave a gap in the sequence of segments.
     /// </summary>
     private void Recycle(long sequence)
     {
@@ -288,7 +310,7 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
         if (!files.FileExists(path))
         {
-            // Another program has deleted it (L12).
+            // Another program has deleted the segment (rule L12).
             files.FlushDirectory(directory);
         }
         else if (keep && LengthOf(path) == options.SegmentBytes)
@@ -310,7 +332,7 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Fills a spare with zeros, one step at a time. False: none is wanted.</summary>
+    /// <summary>Fills the next part of a spare with zeros. Returns false if no spare needs that.</summary>
     private bool FillStep()
     {
         if (filling is null)
@@ -333,7 +355,7 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
                 isFilling = true;
             }
 
-            // Another program may have deleted it. Filling it then takes its space anew.
+            // Another program may have deleted the spare. Filling it then allocates its space again.
             filling = files.Open($"{directory}/{fillingName}", create: true);
             filledTo = 0;
         }

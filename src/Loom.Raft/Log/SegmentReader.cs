@@ -3,21 +3,23 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Reads flushed entries back from the segments, for the loop: a follower that is far behind, and the replay after a
-/// start. The chain is followed again, so that bit rot that came after the open is met as damage and never as an entry.
-/// Blocks the loop for one bounded read; the pages are usually cached.
+/// Reads flushed entries back from the segments, for a follower that is far behind and for the replay after a start.
 /// </summary>
+/// <remarks>
+/// Each read verifies the checksums again, so that bit rot after the start is reported as damage and never returned as
+/// an entry. A read blocks the loop, but its size is bounded and its pages are usually cached.
+/// </remarks>
 internal sealed class SegmentReader(IFileSystem files, string directory, SegmentIndex index) : IDisposable
 {
     private const int OpenFiles = 4;
 
-    // Newest use last.
+    // The open files, the most recently used one last.
     private readonly List<(long Sequence, IFile File)> open = [];
     private readonly byte[] window = new byte[128 * 1024];
 
     /// <summary>
-    /// Adds the entries from <paramref name="from"/> to <paramref name="to"/> until <paramref name="maxBytes"/> of
-    /// bodies are exceeded, but at least one.
+    /// Adds the entries from <paramref name="from"/> to <paramref name="to"/> to a list, as far as their bodies fit
+    /// into <paramref name="maxBytes"/>. An empty list gets at least one entry.
     /// </summary>
     public void Read(long from, long to, ref long maxBytes, List<Entry> into)
     {
@@ -56,7 +58,7 @@ internal sealed class SegmentReader(IFileSystem files, string directory, Segment
         }
     }
 
-    /// <summary>The segment is about to be recycled.</summary>
+    /// <summary>Closes the file of a segment, because the segment is about to be recycled.</summary>
     public void Close(long sequence)
     {
         int at = open.FindIndex(o => o.Sequence == sequence);

@@ -3,20 +3,20 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>Where an intact record stands, and what verifies it.</summary>
-/// <param name="Sequence">Of its segment.</param>
-/// <param name="Offset">Of its first byte.</param>
-/// <param name="Bytes">Of the whole record.</param>
+/// <summary>The place of an intact record, with what is needed to verify the record again.</summary>
+/// <param name="Sequence">The number of its segment.</param>
+/// <param name="Offset">The offset of its first byte.</param>
+/// <param name="Bytes">The size of the whole record.</param>
 /// <param name="Seed">The checksum of the record before it.</param>
 internal readonly record struct RecordPlace(long Sequence, long Offset, int Bytes, uint Seed);
 
 /// <summary>An intact record of a segment that may be damaged.</summary>
 internal readonly record struct SalvagedRecord(RecordKind Kind, RecordPlace Place, ReadOnlyMemory<byte> Payload)
 {
-    /// <summary>Without its body. Null: the record is of another kind.</summary>
+    /// <summary>The record's entry without its body, or null if the record is not an entry.</summary>
     public Entry? EntryHeader => Kind == RecordKind.Entry ? RecordCodec.ReadEntry(Payload.Span, withBody: false) : null;
 
-    /// <summary>The bytes of the configuration that the record holds. Empty: it holds none.</summary>
+    /// <summary>The bytes of the configuration in this record. They are empty if it holds none.</summary>
     public ReadOnlySpan<byte> Configuration =>
         Kind switch
         {
@@ -27,16 +27,19 @@ internal readonly record struct SalvagedRecord(RecordKind Kind, RecordPlace Plac
         };
 }
 
-/// <summary>
-/// Finds the intact records of a segment, also behind damage (L11). The head of a batch is verified alone. Each record
-/// in the batch is verified with the stored checksum of the one before. So a bad length takes the rest of its batch, and no more.
-/// It does not say whether a record still counts: later ones may have superseded it.
-/// </summary>
+/// <summary>Finds the intact records of a damaged segment, including those after the damage (rule L11).</summary>
+/// <remarks>
+/// The head of a batch can be verified on its own. Each other record is verified with the checksum that is stored in
+/// the previous record. So even a damaged length loses only the rest of its batch. This class does not say whether a
+/// record still counts, because later records may have superseded it.
+/// </remarks>
 internal static class SegmentSalvage
 {
     private const int Block = SegmentHeader.BlockBytes;
 
-    /// <summary>In the order of the file. A missing file has none.</summary>
+    /// <summary>
+    /// Returns the intact records of a segment in the order of the file, or none if the file is missing.
+    /// </summary>
     public static IEnumerable<SalvagedRecord> Read(IFileSystem files, string directory, ulong clusterId, long sequence)
     {
         byte[] bytes = ReadAll(files, SegmentHeader.PathOf(directory, sequence));
@@ -56,8 +59,8 @@ internal static class SegmentSalvage
         }
     }
 
-    /// <summary>Reads an entry again.</summary>
-    /// <exception cref="CorruptionException">It is not intact any more.</exception>
+    /// <summary>Reads an entry that was found intact before, and verifies it again.</summary>
+    /// <exception cref="CorruptionException">The record is no longer intact.</exception>
     public static Entry ReadEntry(IFile segment, string directory, RecordPlace place)
     {
         byte[] record = new byte[place.Bytes];
@@ -98,14 +101,14 @@ internal static class SegmentSalvage
     }
 
     private static bool IsIntact(ReadOnlySpan<byte> record, uint seed) =>
-        // Zeros have the checksum zero, so the kind must rule them out.
+        // A run of zeros can have a valid checksum of zero, so the test of the kind must rule it out.
         (RecordKind)record[8]
             is > RecordKind.Batch
                 and <= RecordKind.Snapshot
         && record.Length >= RecordCodec.HeadBytes + SegmentScan.LeastPayloadBytes((RecordKind)record[8])
         && RecordCodec.Checksum(record, seed) == BinaryPrimitives.ReadUInt32LittleEndian(record);
 
-    /// <summary>Blocks that the disk cannot read come as zeros.</summary>
+    /// <summary>Reads a whole file. Blocks that the disk cannot read are returned as zeros.</summary>
     private static byte[] ReadAll(IFileSystem files, string path)
     {
         try

@@ -3,7 +3,7 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>One record as a scan found it; its payload is valid until the scan moves on.</summary>
+/// <summary>A record that a scan has read. Its payload is valid only until the scan reads the next record.</summary>
 internal readonly ref struct ScannedRecord(RecordKind kind, long offset, ReadOnlySpan<byte> payload)
 {
     public RecordKind Kind { get; } = kind;
@@ -14,10 +14,10 @@ internal readonly ref struct ScannedRecord(RecordKind kind, long offset, ReadOnl
 }
 
 /// <summary>
-/// Walks the chain of records in one segment, from its header or from any batch whose preceding checksum is known, up
-/// to the first thing that is not the chain's next record.
-/// Invariant: everything before <see cref="End"/> is proven by the chain.
+/// Reads the records of one segment in order, and stops at the first one whose checksum does not continue the chain. It
+/// can start after the header, or at any batch for which the previous checksum is known.
 /// </summary>
+/// <remarks>Invariant: all that the scan has passed, up to <see cref="End"/>, is verified.</remarks>
 internal sealed class SegmentScan
 {
     private readonly IFile file;
@@ -28,11 +28,12 @@ internal sealed class SegmentScan
     private long batchEnd;
     private int recordsLeft;
 
-    /// <param name="file">The segment.</param>
-    /// <param name="offset">Where a batch begins.</param>
-    /// <param name="checksum">Checksum of the record before it.</param>
-    /// <param name="limit">Where to stop: records beyond it are not the log's.</param>
-    /// <param name="window">Buffer to read through; the scan may replace it by a larger one for a large record.</param>
+    /// <summary>Creates a scan that starts at a batch.</summary>
+    /// <param name="file">The segment's file.</param>
+    /// <param name="offset">The offset at which the batch starts.</param>
+    /// <param name="checksum">The checksum of the record before the batch.</param>
+    /// <param name="limit">The offset at which to stop, because later records are not part of the log.</param>
+    /// <param name="window">A buffer for reading. The scan allocates a larger one if a record needs it.</param>
     public SegmentScan(IFile file, long offset, uint checksum, long limit, byte[] window)
     {
         this.file = file;
@@ -43,21 +44,20 @@ internal sealed class SegmentScan
     }
 
     /// <summary>
-    /// End of the last proven record, or of its batch's padding when that was the batch's last and the padding is
-    /// whole.
+    /// The offset after the last verified record. After the last record of a batch, it includes the batch's padding if
+    /// that is intact.
     /// </summary>
     public long End { get; private set; }
 
-    /// <summary>Checksum of the last proven record.</summary>
+    /// <summary>The checksum of the last verified record.</summary>
     public uint Checksum { get; private set; }
 
     /// <summary>
-    /// Checksum of the record before the current batch: with the offset of its Batch record, where a later scan may
-    /// start.
+    /// The checksum of the record before the current batch. A later scan needs it to start at this batch.
     /// </summary>
     public uint ChecksumBeforeBatch { get; private set; }
 
-    /// <summary>False at the end of the chain.</summary>
+    /// <summary>Reads the next record. Returns false if there is no further valid record.</summary>
     public bool Next(out ScannedRecord record)
     {
         record = default;
@@ -75,7 +75,7 @@ internal sealed class SegmentScan
             return true;
         }
 
-        // End is short of batchEnd when the padding is cut or broken: nothing behind it belongs to the chain.
+        // End is below batchEnd if the padding is cut off or damaged. Nothing after that belongs to the chain.
         if (End != batchEnd || End >= limit)
         {
             return false;
@@ -143,8 +143,8 @@ internal sealed class SegmentScan
         };
 
     /// <summary>
-    /// Moves End over the zeros that fill the batch's last block, if they are there. Damage to this padding loses no
-    /// record. But bytes that are not proven to be padding are not skipped.
+    /// Moves <see cref="End"/> past the zeros that fill the batch's last block, if they are all there. Damage to this
+    /// padding loses no record of the batch, but the scan skips only bytes that it has verified as padding.
     /// </summary>
     private void SkipPadding()
     {
@@ -155,7 +155,7 @@ internal sealed class SegmentScan
             return;
         }
 
-        // Not through the window: the payload just returned lies in it.
+        // Do not refill the window here, because it holds the payload that the caller is about to get.
         Span<byte> padding = stackalloc byte[(int)left];
         int inWindow = (int)Math.Clamp(windowStart + windowBytes - end, 0, left);
         window.AsSpan((int)(end - windowStart), inWindow).CopyTo(padding);
@@ -170,7 +170,8 @@ internal sealed class SegmentScan
     }
 
     /// <summary>
-    /// Makes the bytes [End, End + count) present in the window; false when the limit or the file ends before.
+    /// Makes sure that the window holds the <paramref name="count"/> bytes from <see cref="End"/> on. Returns false if
+    /// the limit or the end of the file comes first.
     /// </summary>
     private bool Fill(int count)
     {

@@ -4,15 +4,17 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The log of a member that does not run: read as an open would read it, and not changed. The caller has locked the
-/// data directory.
+/// Reads the log of a member that is not running. It sees the same entries as a start would, but changes no file. The
+/// caller must have locked the data directory.
 /// </summary>
 internal sealed class StoredLog : IStoredLog
 {
     private readonly LogScan scan;
     private readonly SegmentReader reader;
 
-    /// <summary>Behind the proven end: an open would write these once more, and then they count.</summary>
+    /// <summary>
+    /// The intact entries after the proven end. They count, because a start would write them again and keep them.
+    /// </summary>
     private readonly Entry[] unproven;
 
     private StoredLog(LogIdentity identity, LogScan scan, SegmentReader reader)
@@ -36,8 +38,10 @@ internal sealed class StoredLog : IStoredLog
 
     public IReadOnlyList<ConfigurationAt> Configurations { get; }
 
-    /// <summary>Reads the whole log once. Null for <paramref name="identity"/>: the log says whose it is.</summary>
-    /// <exception cref="CorruptionException">Damage.</exception>
+    /// <summary>
+    /// Opens a log and verifies all of it. If <paramref name="identity"/> is null, the log of any member is accepted.
+    /// </summary>
+    /// <exception cref="CorruptionException">A flushed record is damaged, or a file is missing.</exception>
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
     public static StoredLog Open(IFileSystem files, string directory, LogIdentity? identity)
     {

@@ -6,9 +6,10 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Log;
 
 /// <summary>A configuration as the log stores it.</summary>
-/// <param name="Index">Of its entry.</param>
-/// <param name="Bytes">Of ConfigurationCodec. Empty where only the <see cref="LogOutline"/> names it.</param>
-/// <param name="Hash">Of these bytes.</param>
+/// <param name="Index">The index of its entry.</param>
+/// <param name="Bytes">The configuration, as <c>ConfigurationCodec</c> encodes it. It is empty if only the
+/// <see cref="LogOutline"/> names the configuration.</param>
+/// <param name="Hash">The hash of the encoded configuration.</param>
 internal readonly record struct StoredConfiguration(long Index, byte[] Bytes, ulong Hash)
 {
     public StoredConfiguration(long index, ReadOnlySpan<byte> bytes)
@@ -16,17 +17,21 @@ internal readonly record struct StoredConfiguration(long Index, byte[] Bytes, ul
 }
 
 /// <summary>
-/// What the record stream says up to some point, entries apart: the state that a new segment restates (L6). The log
-/// writer keeps one as it writes, recovery one as it reads;
-/// both feed it the same records, so recovery checks every restatement against its own.
+/// All that the records of a log say up to some point, except the entries themselves: the term, the vote, the base, the
+/// last index and the configurations. Each new segment starts with a copy of this state, its restatement, so that older
+/// segments can be freed (rule L6).
 /// </summary>
+/// <remarks>
+/// The log writer keeps one such state as it writes, and recovery keeps one as it reads. Both see the same records, so
+/// recovery can check each restatement against its own state.
+/// </remarks>
 internal sealed class StreamState
 {
     private readonly List<StoredConfiguration> configurations;
 
     /// <summary>
-    /// A log before its first entry. A member whose log begins behind other entries has been in the term of the last
-    /// one.
+    /// Creates the state of a log that has no entry yet. If the log starts after the entries of a backup, the member
+    /// starts in the term of the last of them.
     /// </summary>
     public StreamState(LogStart start, byte[] configuration)
         : this([new(start.Index, configuration)], new TermRuns(start.Index, start.Term))
@@ -36,11 +41,11 @@ internal sealed class StreamState
         HardState = new HardState(start.Term, MemberId.None);
     }
 
-    /// <summary>The first run of the terms is the base.</summary>
+    /// <summary>Creates a state whose base is the start of the first run in <paramref name="terms"/>.</summary>
     public StreamState(List<StoredConfiguration> configurations, TermRuns terms) =>
         (this.configurations, Terms) = (configurations, terms);
 
-    /// <summary>Of the base, and of the entries that this state has seen.</summary>
+    /// <summary>The terms of the base, and of the entries that this state has seen.</summary>
     public TermRuns Terms { get; }
 
     public long BaseIndex => Terms.Runs[0].First;
@@ -54,16 +59,19 @@ internal sealed class StreamState
     public long CommitHint { get; set; }
 
     /// <summary>
-    /// Cluster time at the last index (T5): of its entry, or of the snapshot that the log begins with.
+    /// The cluster time in the last entry, or in the snapshot after which the log starts if it has no entry (rule T5).
     /// </summary>
     public long ClusterTime { get; set; }
 
     /// <summary>
-    /// Ascending, from the one in force at the base to the newest: truncation may bring back any of them.
+    /// The configurations, from the one in force at the base to the newest. All are kept, because cutting off later
+    /// entries may bring any of them back into force.
     /// </summary>
     public IReadOnlyList<StoredConfiguration> Configurations => configurations;
 
-    /// <summary>An index at or below the last one supersedes the entries from there on.</summary>
+    /// <summary>
+    /// Takes in an entry. If its index is not above the last one, it supersedes the entries from that index on.
+    /// </summary>
     public void Append(in Entry entry, ReadOnlySpan<byte> body)
     {
         LastIndex = entry.Index;
@@ -106,7 +114,7 @@ internal sealed class StreamState
         }
     }
 
-    /// <summary>The log begins anew at a snapshot.</summary>
+    /// <summary>Replaces the whole log with a snapshot.</summary>
     private void Install(long index, long term, SnapshotBase snapshot)
     {
         Terms.RestartAt(index, term);
@@ -125,6 +133,7 @@ internal sealed class StreamState
             ClusterTime = ClusterTime,
         };
 
+    /// <summary>Returns the configurations in decoded form.</summary>
     /// <exception cref="RaftException">CannotOpen: a newer version wrote the log.</exception>
     public IReadOnlyList<ConfigurationAt> DecodeConfigurations() => Decode(configurations);
 
@@ -137,11 +146,12 @@ internal sealed class StreamState
         }
         catch (InvalidDataException e)
         {
-            // The bytes have passed their checksum, so this is no damage, and the directory must stay.
+            // The bytes have passed their checksum, so this is not damage, and the directory must be kept.
             throw RaftException.CannotOpen($"This member cannot use its log: {e.Message}. No data was changed.", e);
         }
     }
 
+    /// <summary>Returns whether two states are equal in all that a restatement records.</summary>
     public bool Agrees(StreamState other)
     {
         return BaseIndex == other.BaseIndex
@@ -176,8 +186,8 @@ internal sealed class StreamState
     }
 
     /// <summary>
-    /// A restatement without its configurations, which follow in records of their own and are added by
-    /// <see cref="AddRestated"/>.
+    /// Decodes a restatement without its configurations. They follow as records of their own, which the caller passes
+    /// to <see cref="AddRestated"/>.
     /// </summary>
     public static StreamState DecodeRestatement(ReadOnlySpan<byte> payload, out int configurationsToCome)
     {

@@ -5,15 +5,20 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// The file raft/synced: up to where the stream is known to be flushed (L4). A log cut below it is damaged, not torn:
-/// that is how it is told after a kill.
-/// Two slots, each in a block of its own; the intact one with the higher counter counts. Between two flushes of this
-/// file only one slot is written, again and again, and the flushed one is left alone: writing them in turn would let a
-/// power cut tear both, and a member that lost nothing would refuse to start.
+/// The file raft/synced, which records how far the log is known to be flushed (the synced end). With it, recovery can
+/// tell a log that has lost flushed records from one whose last write was torn (rule L4).
 /// <code>
-/// slot at 0 and at 4096:  0 u32 magic "LMSE" | 4 u16 format = 2 | 6 u16 bytes of the outline | 8 u64 cluster id | 16 u64 member id | 24 u64 counter | 32 u64 segment | 40 u64 offset | 48 u32 CRC-32C of all other bytes | 52 LogOutline
+/// each slot, at 0 and at 4096:
+/// 0 u32 magic "LMSE" | 4 u16 format = 2 | 6 u16 bytes of the outline | 8 u64 cluster id
+/// 16 u64 member id | 24 u64 counter | 32 u64 segment | 40 u64 offset
+/// 48 u32 CRC-32C of all other bytes | 52 LogOutline
 /// </code>
 /// </summary>
+/// <remarks>
+/// The file has two slots, each in its own block, and the intact slot with the higher counter counts. Between two
+/// flushes of this file, all writes go to the same slot, and the flushed slot is left alone. If the slots were written
+/// in turn, a power cut could tear both, and a member that has lost nothing would refuse to start.
+/// </remarks>
 internal sealed class SyncedEnd : IDisposable
 {
     public const string FileName = "synced";
@@ -28,7 +33,7 @@ internal sealed class SyncedEnd : IDisposable
     private readonly WireWriter outlineBytes = new();
     private ulong counter;
 
-    // The slot that is known to be on disk, and the one written last.
+    // The slot that is known to be on disk, and the slot that was written last.
     private int flushedSlot = 1;
     private int writtenSlot;
 
@@ -38,15 +43,18 @@ internal sealed class SyncedEnd : IDisposable
         Identity = identity;
     }
 
-    /// <summary>Whose log it is.</summary>
+    /// <summary>The cluster and the member that own the log.</summary>
     public LogIdentity? Identity { get; private set; }
 
+    /// <summary>The place up to which the log is known to be flushed.</summary>
     public LogPosition Position { get; private set; }
 
-    /// <summary>What the log held at that position when the file was opened. Null: the log is still being made.</summary>
+    /// <summary>
+    /// The outline that the file held when it was opened, or null if the creation of the log had not finished.
+    /// </summary>
     public LogOutline? Outline { get; private set; }
 
-    /// <summary>Makes the file atomically; durable on return.</summary>
+    /// <summary>Creates the file atomically. It is durable on return.</summary>
     public static void Create(IFileSystem files, string directory, LogIdentity identity)
     {
         using (SyncedEnd synced = Prepare(files, directory, identity))
@@ -57,27 +65,35 @@ internal sealed class SyncedEnd : IDisposable
         Replace(files, directory);
     }
 
-    /// <summary>A file beside the one in force. It counts from <see cref="Replace"/> on.</summary>
+    /// <summary>
+    /// Creates a temporary file beside the current one. It takes effect only with <see cref="Replace"/>.
+    /// </summary>
     public static SyncedEnd Prepare(IFileSystem files, string directory, LogIdentity identity)
     {
         string path = $"{directory}/{FileName}.tmp";
         using (IFile file = files.Open(path, create: true))
         {
-            // An outline grows, also on a full disk (S6).
+            // Allocate both slots now, because the outline must be able to grow on a full disk (rule S6).
             file.Allocate(2 * SegmentHeader.BlockBytes);
         }
         return new(files.Open(path, create: false), identity);
     }
 
-    /// <summary>Puts the prepared file in force, both of its slots written and flushed. Durable on return.</summary>
+    /// <summary>
+    /// Replaces the current file with the prepared one, durably. Both slots of the prepared file must be written and
+    /// flushed.
+    /// </summary>
     public static void Replace(IFileSystem files, string directory)
     {
         files.Rename($"{directory}/{FileName}.tmp", $"{directory}/{FileName}");
         files.FlushDirectory(directory);
     }
 
-    /// <summary>Opens the file of this member. Null: opens the file of any member, to learn whose it is.</summary>
-    /// <exception cref="CorruptionException">Missing, or neither slot is intact.</exception>
+    /// <summary>
+    /// Opens the file, and checks that it belongs to <paramref name="identity"/>. If that is null, any member's file is
+    /// accepted, and <see cref="Identity"/> says whose it is.
+    /// </summary>
+    /// <exception cref="CorruptionException">The file is missing, or neither slot is intact.</exception>
     public static SyncedEnd Open(IFileSystem files, string directory, LogIdentity? identity, bool toWrite = true)
     {
         string path = $"{directory}/{FileName}";
@@ -95,8 +111,8 @@ internal sealed class SyncedEnd : IDisposable
                 throw new CorruptionException(path, 0, "neither of its two slots is intact", Remedy);
             }
 
-            // After a kill the better slot may be in the page cache only: on disk with it, before the other one is
-            // written.
+            // After a kill, the newer slot may be only in the page cache. Flush it before the other slot is
+            // overwritten.
             if (toWrite)
             {
                 synced.Flush();
@@ -110,7 +126,10 @@ internal sealed class SyncedEnd : IDisposable
         }
     }
 
-    /// <summary>Not flushed: after a kill the page cache still has it.</summary>
+    /// <summary>
+    /// Records a new position without a flush, which would double the flushes of each batch. The page cache keeps the
+    /// position if the process is killed, but not in a power cut.
+    /// </summary>
     public void Write(LogPosition position, LogOutline? outline)
     {
         outlineBytes.Clear();
@@ -132,9 +151,11 @@ internal sealed class SyncedEnd : IDisposable
         file.Write((long)writtenSlot * SegmentHeader.BlockBytes, slot.AsSpan(0, HeadBytes + outlineBytes.Length));
     }
 
-    /// <summary>Puts a position into both slots, flushed one after the other. At a new segment's first batch: recovery
-    /// drops a segment of which no slot speaks, so one damaged slot must not be able to take a reported batch with
-    /// it.</summary>
+    /// <summary>
+    /// Writes a position into both slots, and flushes each in turn. The first batch of a new segment needs this.
+    /// Recovery drops a segment that no slot names, so with only one slot, damage to that slot could lose a batch that
+    /// was reported as flushed.
+    /// </summary>
     public void Settle(LogPosition position, LogOutline? outline)
     {
         Write(position, outline);

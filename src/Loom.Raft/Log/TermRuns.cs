@@ -1,8 +1,8 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Terms of all entries, run-length coded: (first index, term), ascending in both. The first run begins at the base
-/// index and holds its term.
+/// Holds the terms of all entries of a log in little memory, as one pair (first index, term) for each term. The pairs
+/// ascend in both values. The first pair has the base index and its term.
 /// </summary>
 internal sealed class TermRuns
 {
@@ -10,7 +10,7 @@ internal sealed class TermRuns
 
     public TermRuns(long baseIndex, long baseTerm) => runs.Add((baseIndex, baseTerm));
 
-    /// <summary>Never empty.</summary>
+    /// <summary>The first index and the term of each run of entries. There is at least one run.</summary>
     public IReadOnlyList<(long First, long Term)> Runs => runs;
 
     public TermRuns Copy()
@@ -39,7 +39,7 @@ internal sealed class TermRuns
         }
     }
 
-    /// <summary>The log begins anew at a snapshot.</summary>
+    /// <summary>Forgets all terms, because a snapshot with this index and term replaces the log.</summary>
     public void RestartAt(long index, long term)
     {
         runs.Clear();

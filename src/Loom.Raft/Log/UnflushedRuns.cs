@@ -1,8 +1,9 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Which batch wrote each entry last, for those that are not flushed: (first entry, sequence of the batch), ascending in
-/// both. Tells which prefix of the log a flushed batch makes durable (L7).
+/// Remembers which batch writes the current version of each unflushed entry, so that the log can tell how many entries
+/// a flush has made durable (rule L7). It keeps one pair (first index, sequence of the batch) for each batch, ascending
+/// in both values.
 /// </summary>
 internal sealed class UnflushedRuns
 {
@@ -16,7 +17,7 @@ internal sealed class UnflushedRuns
         }
     }
 
-    /// <summary>The entries from here on are superseded.</summary>
+    /// <summary>Forgets the entries from an index on, because they are superseded.</summary>
     public void CutFrom(long index)
     {
         while (runs.Count > 0 && runs[^1].First >= index)
@@ -25,7 +26,10 @@ internal sealed class UnflushedRuns
         }
     }
 
-    /// <summary>The log begins anew at a snapshot, which this batch writes.</summary>
+    /// <summary>
+    /// Forgets all entries, because a snapshot at this index replaces the log. The batch with this sequence records the
+    /// snapshot.
+    /// </summary>
     public void RestartAt(long index, long sequence)
     {
         runs.Clear();
@@ -33,7 +37,7 @@ internal sealed class UnflushedRuns
     }
 
     /// <summary>
-    /// End of the longest prefix whose entries were last written by this or an earlier batch.
+    /// Returns the highest index up to which all entries were last written by this batch or an earlier one.
     /// </summary>
     public long WrittenBy(long sequence, long lastIndex)
     {
@@ -41,7 +45,7 @@ internal sealed class UnflushedRuns
         return written < runs.Count ? runs[written].First - 1 : lastIndex;
     }
 
-    /// <summary>All batches up to this one are flushed.</summary>
+    /// <summary>Forgets the batches up to this sequence, because they are flushed.</summary>
     public void DropUpTo(long sequence) => runs.RemoveRange(0, CountUpTo(sequence));
 
     private int CountUpTo(long sequence)

@@ -1,26 +1,31 @@
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// Which clusters a cluster was restored from. It is all that an observer or a client must tell of its own cluster (H2).
-/// <code>
-/// u64 cluster │ i64 formed at │ u32 n, n × u64 earlier cluster
-/// </code>
+/// The clusters from which a cluster was restored. An observer or a client needs only this to describe its cluster, so
+/// that it can follow a restored cluster and refuse an unrelated one (rule H2).
 /// </summary>
-/// <param name="Cluster">0: none yet.</param>
-/// <param name="FormedAt">See <see cref="Lineage.FormedAt"/>.</param>
-/// <param name="Earlier">The oldest first.</param>
+/// <remarks><code>
+/// u64 cluster │ i64 formed at │ u32 n, n × u64 earlier cluster
+/// </code></remarks>
+/// <param name="Cluster">The id of the cluster, or 0 if there is none yet.</param>
+/// <param name="FormedAt">When the cluster's first leader started (<see cref="Lineage.FormedAt"/>).</param>
+/// <param name="Earlier">The ids of the clusters from which this one was restored, the oldest first.</param>
 internal sealed record Ancestry(ulong Cluster, long FormedAt, IReadOnlyList<ulong> Earlier)
 {
     /// <summary>
-    /// This cluster takes the place of the other: it was restored from it, or later than it from a common earlier one.
-    /// Only the second case goes by dates. No cluster continues one that was restored from it.
+    /// Returns whether this cluster replaces <paramref name="other"/>. It does if it was restored from that cluster, or
+    /// if both were restored from a common earlier cluster and this one formed later. Only the second case depends on
+    /// dates. A cluster never continues one that was restored from it.
     /// </summary>
     public bool Continues(Ancestry other) =>
         Cluster != other.Cluster
         && !other.Earlier.Contains(Cluster)
         && (Earlier.Contains(other.Cluster) || (FormedAt > other.FormedAt && Earlier.Any(other.Earlier.Contains)));
 
-    /// <summary>Why this cluster does not continue the other, without a point.</summary>
+    /// <summary>
+    /// Returns the reason why this cluster does not continue <paramref name="other"/>, as a clause without a final
+    /// period.
+    /// </summary>
     public string WhyNot(Ancestry other) =>
         other.Earlier.Contains(Cluster)
             ? $"its cluster {Cluster:x} is an old one, and {other.Cluster:x} has replaced it"
@@ -35,7 +40,8 @@ internal sealed record Ancestry(ulong Cluster, long FormedAt, IReadOnlyList<ulon
         writer.List(Earlier, static (writer, cluster) => writer.UInt64(cluster));
     }
 
-    /// <exception cref="WireException">Not an ancestry.</exception>
+    /// <summary>Reads an ancestry that <see cref="Encode"/> has written.</summary>
+    /// <exception cref="WireException">The bytes are not a valid ancestry.</exception>
     public static Ancestry Decode(ref WireReader reader) =>
         new(
             reader.UInt64(),

@@ -1,11 +1,16 @@
 namespace Loom.Raft.Model;
 
-/// <summary>The rate of another process's monotonic clock, compared with the one here.</summary>
-/// <param name="Faster">0.01: it runs 1 % faster. Negative: it runs slower.</param>
-/// <param name="Error">The delays of the link may explain so much of that, in either direction.</param>
+/// <summary>The measured rate of another process's monotonic clock, relative to the clock of this process.</summary>
+/// <param name="Faster">The fraction by which the other clock runs faster: 0.01 means 1 %. It is negative if that clock
+/// runs slower.</param>
+/// <param name="Error">The uncertainty of <paramref name="Faster"/> in either direction, which comes from the delays of
+/// the network.</param>
 internal readonly record struct ClockRate(double Faster, double Error)
 {
-    /// <summary>ρ, the rated error of a clock's rate. Leases hold within it (T5, G2).</summary>
+    /// <summary>
+    /// The largest error of a clock's rate, in percent, under which leases are still safe. The protocol calls it ρ
+    /// (rules T5 and G2).
+    /// </summary>
     public const int MarginPercent = 10;
 
     public const double Margin = MarginPercent / 100.0;

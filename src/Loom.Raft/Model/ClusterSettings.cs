@@ -6,9 +6,12 @@ using Loom.Raft.Options;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// The settings of a configuration, as text by name (E13). This library acts on those that are named here. It only
-/// keeps the others, for the state machine. Names and texts are in the log: never change their meaning.
+/// Names, reads and changes the cluster-wide settings, which a configuration holds as text by name (rule E13).
 /// </summary>
+/// <remarks>
+/// This library acts only on the settings that are named here. It stores all others for the state machine. The names
+/// and their values are written to the log, so their meaning must never change.
+/// </remarks>
 internal static class ClusterSettings
 {
     public const string ReadLeases = "read-leases";
@@ -18,10 +21,16 @@ internal static class ClusterSettings
     public const string RemovalDelay = "autopilot-removal-delay";
     public const string PreferredDatacenters = "preferred-datacenters";
 
-    /// <summary>Keeps what follows the first comma in the value of <see cref="ReadLeases"/>. No user sets it by this name.</summary>
+    /// <summary>
+    /// The setting that stores what read leases cover, which is the text after the first comma in the value of
+    /// <see cref="ReadLeases"/>. Users never set it by this name.
+    /// </summary>
     public const string ReadLeaseScope = "read-lease-scope";
 
-    /// <summary>The shortest duration of a read lease. A fifth of it is the pause of a clock that a lease survives.</summary>
+    /// <summary>
+    /// The setting for the shortest duration of a read lease. A lease stays safe if a clock pauses for a fifth of this
+    /// duration.
+    /// </summary>
     public const string ReadLeaseFloor = "read-lease-floor";
 
     public const string On = "on";
@@ -29,17 +38,22 @@ internal static class ClusterSettings
     public const string Majority = "majority";
     public const string TwoDatacenters = "two-datacenters";
 
-    // Each hello and each segment of the log carries all settings.
+    // The settings are bounded, because each handshake and each segment of the log carries all of them.
     public const int MaxCount = 32;
     public const int MaxLength = 1024;
 
     public static ImmutableSortedDictionary<string, string> None { get; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    /// <summary>A lease of this duration ends before the longest election timeout.</summary>
+    /// <summary>
+    /// The upper bound for the duration of a read lease. A lease of this duration ends before the longest allowed
+    /// election timeout.
+    /// </summary>
     public static TimeSpan LongestReadLease => RaftOptionTable.ElectionTimeout.Most!.Value;
 
-    /// <summary>The value of a setting; null: the cluster has none, and each member goes by its own options.</summary>
+    /// <summary>
+    /// Returns the value of a setting, or null if the cluster has none. In that case each member uses its own options.
+    /// </summary>
     public static string? Setting(this Configuration configuration, string name) =>
         name switch
         {
@@ -49,7 +63,10 @@ internal static class ClusterSettings
             _ => configuration.Settings.GetValueOrDefault(name),
         };
 
-    /// <summary>The configuration with this value; null: a configuration cannot hold it.</summary>
+    /// <summary>
+    /// Returns a copy of the configuration in which the setting has this value, or null if the value is invalid or
+    /// exceeds a limit.
+    /// </summary>
     public static Configuration? WithSetting(this Configuration configuration, string name, string value) =>
         (name, value) switch
         {
@@ -92,18 +109,28 @@ internal static class ClusterSettings
     public static (string Head, string Scope) SplitScope(string value) =>
         value.Split(',', 2) is [var head, var scope] ? (head, scope) : (value, "");
 
-    /// <summary>The reverse of <see cref="SplitScope"/>.</summary>
+    /// <summary>
+    /// Joins a duration and a scope into a value of <see cref="ReadLeases"/>. It reverses <see cref="SplitScope"/>.
+    /// </summary>
     public static string JoinScope(string head, string scope) => scope.Length == 0 ? head : $"{head},{scope}";
 
-    /// <summary>Zero: the autopilot is off.</summary>
+    /// <summary>
+    /// Returns how long a voter must have failed before the autopilot moves its vote: the cluster's setting, or else
+    /// this member's option <paramref name="own"/>. Zero means that the autopilot is off.
+    /// </summary>
     public static TimeSpan FailoverDelayOf(Configuration configuration, TimeSpan own) =>
         Duration(configuration.Setting(FailoverDelay)) ?? own;
 
-    /// <summary>Returns zero if leases may be as short as the links allow.</summary>
+    /// <summary>
+    /// Returns the shortest duration of a read lease, or zero if leases may be as short as the links allow.
+    /// </summary>
     public static TimeSpan ReadLeaseFloorOf(Configuration configuration) =>
         Duration(configuration.Setting(ReadLeaseFloor)) ?? TimeSpan.Zero;
 
-    /// <summary>Zero: no standby is removed.</summary>
+    /// <summary>
+    /// Returns how long a standby must be silent before the autopilot removes it: the cluster's setting, or else this
+    /// member's option <paramref name="own"/>. Zero means that no standby is removed.
+    /// </summary>
     public static TimeSpan RemovalDelayOf(Configuration configuration, TimeSpan own) =>
         Duration(configuration.Setting(RemovalDelay)) ?? own;
 
@@ -116,7 +143,7 @@ internal static class ClusterSettings
 
     public static string Text(int level) => level.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Null: the text is no feature level that this process speaks.</summary>
+    /// <summary>Parses a feature level. Returns null if the text is not a level that this process supports.</summary>
     public static int? SpokenLevel(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int level)
         && level >= FeatureLevel.First
@@ -126,7 +153,9 @@ internal static class ClusterSettings
 
     public static string DurationOrOff(TimeSpan value) => value == TimeSpan.Zero ? Off : GoDuration.Write(value);
 
-    /// <summary>Zero for <see cref="Off"/>; null: the text is no duration.</summary>
+    /// <summary>
+    /// Parses a duration such as "30s". Returns zero for <see cref="Off"/>, and null if the text is not a duration.
+    /// </summary>
     public static TimeSpan? Duration(string? text) =>
         text switch
         {

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// Canonical bytes of a <see cref="Configuration"/>: body of a Configuration entry, restated by log segments (L6),
-/// hashed at formation (N5).
+/// Converts a <see cref="Configuration"/> to and from its canonical bytes. They are the body of a configuration entry,
+/// each new log segment repeats them (rule L6), and the cluster id is a hash of them (rule N5).
 /// <code>
 /// u8 version = 3 | u8 feature level | u8 goal | u16 members
 /// per member, ascending id: u64 id | u64 incarnation | str name | str datacenter | u8 role | u8 n, n × str peer url |
@@ -53,8 +53,9 @@ internal static class ConfigurationCodec
         return writer.Written.ToArray();
     }
 
-    /// <exception cref="InvalidDataException">The bytes are not a configuration of a version this build
-    /// knows.</exception>
+    /// <summary>Reads a configuration that <see cref="Encode"/> has written.</summary>
+    /// <exception cref="InvalidDataException">The bytes are damaged, or of a version that this build does not
+    /// know.</exception>
     public static Configuration Decode(ReadOnlySpan<byte> bytes)
     {
         try
@@ -68,7 +69,8 @@ internal static class ConfigurationCodec
     }
 
     /// <summary>
-    /// Whether two configurations say the same. The records compare their lists by reference, and so cannot tell.
+    /// Returns whether two configurations have the same content. The equality of the records cannot tell, because it
+    /// compares their lists by reference.
     /// </summary>
     public static bool AreEqual(Configuration one, Configuration other) =>
         Encode(one).AsSpan().SequenceEqual(Encode(other));

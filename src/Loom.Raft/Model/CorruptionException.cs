@@ -1,11 +1,12 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// What a disk or a peer holds is damaged: names the file, the offset and the remedy. Never repaired in silence.
+/// Data on a disk, or from another member, is damaged. The message names the file, the offset and the remedy. Loom
+/// never repairs damage silently.
 /// </summary>
 public sealed class CorruptionException : RaftException
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the exception for damage at an offset of a file, with a description and a remedy.</summary>
     public CorruptionException(string file, long offset, string what, string remedy)
         : base(RaftErrorCode.Corruption, $"{file} is damaged at offset {offset}: {what}. {remedy}")
     {
@@ -13,7 +14,9 @@ public sealed class CorruptionException : RaftException
         Offset = offset;
     }
 
-    /// <summary>The same damage, and what came of trying to mend it.</summary>
+    /// <summary>
+    /// Creates a copy of <paramref name="damage"/> whose message also says how the attempt to repair it ended.
+    /// </summary>
     internal CorruptionException(CorruptionException damage, string more)
         : base(RaftErrorCode.Corruption, $"{damage.Message} {more}")
     {
@@ -21,13 +24,15 @@ public sealed class CorruptionException : RaftException
         Offset = damage.Offset;
     }
 
-    /// <summary>Nothing in it is damaged, and it must not be used any more: the message says it all.</summary>
+    /// <summary>
+    /// Creates the exception for a file that is intact but must not be used any more. The message is used as it is.
+    /// </summary>
     internal CorruptionException(string file, string message)
         : base(RaftErrorCode.Corruption, message) => File = file;
 
     /// <summary>The damaged file.</summary>
     public string File { get; }
 
-    /// <summary>Where in it, in bytes.</summary>
+    /// <summary>The position of the damage in the file, in bytes.</summary>
     public long Offset { get; }
 }

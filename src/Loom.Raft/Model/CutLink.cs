@@ -1,6 +1,6 @@
 namespace Loom.Raft;
 
-/// <summary>Two voters that do not hear each other, though the leader may hear both.</summary>
-/// <param name="One">One of them.</param>
-/// <param name="Other">The other one.</param>
+/// <summary>Two voters that cannot hear each other, although the leader may hear both.</summary>
+/// <param name="One">The first voter.</param>
+/// <param name="Other">The second voter.</param>
 internal sealed record CutLink(MemberId One, MemberId Other);

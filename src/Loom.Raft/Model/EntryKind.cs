@@ -2,21 +2,32 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>What an entry of the log is for. Values are on disk and on the wire: never renumber.</summary>
+/// <summary>
+/// What an entry of the log is for. The numbers are stored on disk and sent between members, so they never change.
+/// </summary>
 [JsonConverter(typeof(JsonStringEnumConverter<EntryKind>))]
 public enum EntryKind : byte
 {
-    /// <summary>Appended by a new leader so that an entry of its own term can commit (thesis 6.4, figure 8). It names the leader's process.</summary>
+    /// <summary>
+    /// An entry without a command. A new leader appends one, because it can commit older entries only together with an
+    /// entry of its own term (Raft thesis, 6.4, and figure 8). Its body identifies the leader's process.
+    /// </summary>
     NoOp = 1,
 
-    /// <summary>A configuration of the cluster. In force from append, rolled back with truncation.</summary>
+    /// <summary>
+    /// A configuration of the cluster. It is in force as soon as it is appended, and is rolled back if the entry is
+    /// truncated.
+    /// </summary>
     Configuration = 2,
 
-    /// <summary>Opens a session; its id is this entry's index.</summary>
+    /// <summary>An entry that opens a session. The index of the entry becomes the session's id.</summary>
     OpenSession = 3,
 
-    /// <summary>A proposal of a session: exactly once.</summary>
+    /// <summary>
+    /// A command that was proposed in a session, so it is applied exactly once even if it is retried.
+    /// </summary>
     Command = 4,
 
-    // 5 is kept for proposals without a session (P4). No version writes it yet; one that meets it must refuse.
+    // 5 is reserved for proposals without a session (rule P4). No version writes it yet, and a version that reads it
+    // must refuse it.
 }

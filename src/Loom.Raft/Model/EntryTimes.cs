@@ -1,29 +1,38 @@
 namespace Loom.Raft;
 
-/// <summary>
-/// When one entry passed one member. Times are nanoseconds of that member's monotonic clock. Never compare them with the
-/// times of another member. A time is null if it has not come yet, or if the member has forgotten it.
-/// </summary>
+/// <summary>The times at which one log entry reached each stage on one member.</summary>
+/// <remarks>
+/// Times are nanoseconds of that member's monotonic clock, so never compare them with the times of another member. A
+/// time is null if the stage has not been reached yet, or if the member has forgotten it.
+/// </remarks>
 internal sealed record EntryTimes
 {
-    /// <summary>The member that appended the entry first: the leader of its term. None: not known here.</summary>
+    /// <summary>
+    /// The leader of the entry's term, which appended the entry first. It is None if this member does not know it.
+    /// </summary>
     public MemberId Leader { get; init; }
 
-    /// <summary>When this member last found a leader, before it knew that the entry is committed.</summary>
+    /// <summary>When this member last found a new leader before it learned that the entry is committed.</summary>
     public long? LeaderFound { get; init; }
 
-    /// <summary>The entry was in this member's log, in memory.</summary>
+    /// <summary>When the entry was appended to this member's log in memory.</summary>
     public long? Appended { get; init; }
 
-    /// <summary>The entry was flushed to this member's disk.</summary>
+    /// <summary>When the entry was flushed to this member's disk.</summary>
     public long? Durable { get; init; }
 
-    /// <summary>This member knew that the entry is committed.</summary>
+    /// <summary>When this member learned that the entry is committed.</summary>
     public long? Committed { get; init; }
 
-    /// <summary>Only on <see cref="Leader"/>: when it heard of each other member's flush, by the value of the id.</summary>
+    /// <summary>
+    /// When the leader learned that each other member had flushed the entry, by <see cref="MemberId.Value"/>. It is
+    /// filled only on <see cref="Leader"/>.
+    /// </summary>
     public IReadOnlyDictionary<ulong, long> Acknowledged { get; init; } = new Dictionary<ulong, long>();
 
-    /// <summary>Only on <see cref="Leader"/>: the holder of a read lease that delayed the commit, and when a quorum had it.</summary>
+    /// <summary>
+    /// The holder of a read lease for which the commit had to wait, and the time at which a quorum already had the
+    /// entry. It is set only on <see cref="Leader"/>.
+    /// </summary>
     public (MemberId Holder, long Since)? AwaitedHolder { get; init; }
 }

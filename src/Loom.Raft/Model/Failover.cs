@@ -1,12 +1,19 @@
 namespace Loom.Raft.Model;
 
-/// <summary>A leader fell silent, and this member took its place. The times follow each other, in ns.</summary>
+/// <summary>
+/// The timing of one failover, in which a leader fell silent and this member took its place. The three durations follow
+/// each other, and are in nanoseconds.
+/// </summary>
 /// <param name="Term">The term that this member won.</param>
-/// <param name="Former">The leader before.</param>
-/// <param name="Notice">From that leader's last message, or its last contact with a quorum, to this member's first request for pre-votes.</param>
-/// <param name="Election">From then until this member led.</param>
-/// <param name="Commit">From then until its first commit.</param>
+/// <param name="Former">The previous leader.</param>
+/// <param name="Notice">The time from that leader's last message, or its last contact with a quorum, to this member's
+/// first request for pre-votes.</param>
+/// <param name="Election">The time from that request until this member became the leader.</param>
+/// <param name="Commit">The time from becoming the leader until the first commit.</param>
 internal sealed record Failover(long Term, MemberId Former, long Notice, long Election, long Commit);
 
-/// <summary>If the leader died now, this member would follow it, and writes would pause for so many ns.</summary>
+/// <summary>
+/// A forecast of the next failover: if the leader died now, <c>Successor</c> would replace it, and writes would pause
+/// for <c>Pause</c> nanoseconds.
+/// </summary>
 internal sealed record FailoverEstimate(MemberId Successor, long Pause);

@@ -1,8 +1,11 @@
 namespace Loom.Raft.Model;
 
-/// <summary>An observer is about to replace its state by one of another history (H3).</summary>
-/// <param name="Reason">A sentence without its point, as <see cref="Why"/> gives it.</param>
-/// <param name="IsNewer">The state here has entries that the other history lacks.</param>
+/// <summary>
+/// Announces that an observer is about to replace its state with that of another history, because its cluster was
+/// restored or has lost committed entries (rule H3).
+/// </summary>
+/// <param name="Reason">The explanation that <see cref="Why"/> returns, a sentence without a final period.</param>
+/// <param name="IsNewer">True if the observer's state has entries that the other history lacks.</param>
 internal sealed record HistoryEnd(string Reason, bool IsNewer)
 {
     public static string Why(ulong old, ulong next) =>

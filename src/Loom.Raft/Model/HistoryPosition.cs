@@ -2,21 +2,27 @@ using System.Globalization;
 
 namespace Loom.Raft.Model;
 
-/// <summary>
-/// A committed entry, named so that no other history has the same name (H1). Index and term alone repeat after all disks
-/// went back. The random number of the leader's process does not.
-/// </summary>
+/// <summary>Identifies a committed entry in a way that no other history of the cluster can repeat (rule H1).</summary>
+/// <remarks>
+/// Index and term are not enough: if all disks are reset to older copies, the cluster writes different entries with the
+/// same index and term. The random number of the leader's process does not repeat.
+/// </remarks>
 /// <param name="Cluster">The cluster in which the entry was seen.</param>
-/// <param name="Leader">See <see cref="LeaderTerm.Process"/>.</param>
-/// <param name="Term">Of the entry. 0: the position lies before all entries, so each history has it.</param>
-/// <param name="Index">Of the entry.</param>
+/// <param name="Leader">The random number of the leader's process (<see cref="LeaderTerm.Process"/>).</param>
+/// <param name="Term">The entry's term. It is 0 for the position before all entries, which each history
+/// contains.</param>
+/// <param name="Index">The entry's index.</param>
 internal readonly record struct HistoryPosition(ulong Cluster, ulong Leader, long Term, long Index)
 {
-    /// <summary>Four numbers in hexadecimal, with points between them. A client reads only the last one.</summary>
+    /// <summary>
+    /// Returns the four numbers in hexadecimal, separated by dots. A client interprets only the last one.
+    /// </summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Cluster:x}.{Leader:x}.{Term:x}.{Index:x}");
 
-    /// <summary>Null: the text is no position.</summary>
+    /// <summary>
+    /// Parses the text that <see cref="ToString"/> returns. Returns null if the text is not a position.
+    /// </summary>
     public static HistoryPosition? Parse(ReadOnlySpan<char> text)
     {
         Span<ulong> numbers = stackalloc ulong[4];

@@ -5,16 +5,18 @@ using System.Text;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// The members as the operator lists them at formation (N5), and what is derived from them alone: ids, hashes. Every
-/// member derives the same.
+/// Turns the operator's list of members into the first configuration of a cluster, and derives member ids and hashes
+/// from it. Each member derives the same values from the same list (rule N5).
 /// </summary>
 /// <remarks>
-/// An id is a hash of token and name, so that all members know the initial configuration's order and quorums before
-/// they have heard each other. E1 asks that an id belongs to one life of one directory: that is kept by the
-/// incarnation, which is random, flushed before the first response, and pinned in the configuration;
-/// a member that comes back with an emptied directory has the id but not the incarnation; it joins under another id,
-/// which is a hash of the incarnation too. Client URLs are not part of it:
-/// they may change between two starts, so the leader adds them by an entry of its own once it has heard them.
+/// <para>A member's id is a hash of the cluster token and its name. So all members know the order and the quorums of
+/// the initial configuration before they have heard each other.</para>
+/// <para>An id must belong to one life of one data directory, or an emptied member could vote twice (rule E1). The
+/// <i>incarnation</i> ensures that. It is a random number that a directory flushes before its first response, and that
+/// the configuration records (pins). A member that comes back with an emptied directory derives the same id, but has
+/// another incarnation. So it joins under another id, whose hash includes the incarnation.</para>
+/// <para>Client URLs are not part of the initial configuration, because they may change between two starts. The leader
+/// adds them in an entry of its own once it has heard them.</para>
 /// </remarks>
 internal static class InitialConfiguration
 {
@@ -25,8 +27,8 @@ internal static class InitialConfiguration
     }
 
     /// <summary>
-    /// The id of a directory that joins a cluster which knows its name with another one (E1): no vote was ever given
-    /// under it, for the incarnation was drawn with the directory.
+    /// Returns the id for a directory that joins a cluster which knows its name with another directory (rule E1). No
+    /// vote was ever given under this id, because it depends on the incarnation, which was drawn for this directory.
     /// </summary>
     public static MemberId RejoinIdOf(string token, string name, ulong incarnation)
     {
@@ -41,10 +43,11 @@ internal static class InitialConfiguration
     public static ulong TokenHash(string token) =>
         XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"loom token\n{token}"));
 
-    /// <summary>The list as a configuration that pins no incarnation.</summary>
-    /// <param name="options">Hold the list.</param>
-    /// <param name="token">Of the directory, which may know more than the options; null: theirs.</param>
-    /// <exception cref="RaftException">CannotOpen: the list contradicts itself or the options.</exception>
+    /// <summary>Returns the list of members in the options as a configuration that pins no incarnation yet.</summary>
+    /// <param name="options">The options that hold the list.</param>
+    /// <param name="token">The cluster token of the data directory, which may have learned one that the options lack.
+    /// Null selects the token of the options.</param>
+    /// <exception cref="RaftException">The list contradicts itself or the options. The code is CannotOpen.</exception>
     public static Configuration Of(RaftNodeOptions options, string? token = null)
     {
         IReadOnlyList<InitialMember> listed =
@@ -94,7 +97,9 @@ internal static class InitialConfiguration
             : initial;
     }
 
-    /// <summary>How the list contradicts itself or the other options, as sentences that name the fix.</summary>
+    /// <summary>
+    /// Returns one sentence for each way in which the list contradicts itself or the other options. Each names the fix.
+    /// </summary>
     public static List<string> Errors(IReadOnlyList<InitialMember> listed, RaftNodeOptions options)
     {
         List<string> errors = [];
@@ -159,11 +164,16 @@ internal static class InitialConfiguration
         return errors;
     }
 
-    /// <summary>Hash of the list alone: the same before and after the incarnations are known.</summary>
+    /// <summary>
+    /// Returns a hash of the list of members alone, which is the same before and after the incarnations are known.
+    /// </summary>
     public static ulong ListHash(Configuration configuration) =>
         XxHash64.HashToUInt64(ConfigurationCodec.Encode(ListOf(configuration)));
 
-    /// <summary>The list that a configuration was made of: pins no incarnation, and has no settings.</summary>
+    /// <summary>
+    /// Returns the list from which a configuration was made: the configuration without incarnations, client URLs and
+    /// settings.
+    /// </summary>
     public static Configuration ListOf(Configuration configuration) =>
         configuration with
         {
@@ -174,8 +184,9 @@ internal static class InitialConfiguration
         };
 
     /// <summary>
-    /// The cluster id: hash of the initial configuration with its incarnations and settings, the token, and the backup that the
-    /// cluster begins from; 0: it begins from nothing.
+    /// Returns the cluster id. It is a hash of the initial configuration with its incarnations and settings, of the
+    /// token, and of <paramref name="origin"/>, which identifies the backup that the cluster starts from. The origin is
+    /// 0 for a cluster that starts empty.
     /// </summary>
     public static ulong ClusterId(Configuration initial, string token, ulong origin)
     {
@@ -186,7 +197,8 @@ internal static class InitialConfiguration
     }
 
     /// <summary>
-    /// Names the first member in which the lists of two members differ, in words that mean the same in both logs.
+    /// Describes the first difference between the lists of two members. The text names both members, so that it means
+    /// the same in the log of either.
     /// </summary>
     public static string Difference(
         string one,
@@ -211,7 +223,7 @@ internal static class InitialConfiguration
         return extra is null ? "the placement goal differs" : $"{other} lists {extra.Name}, {one} does not";
     }
 
-    /// <summary>A list of members as it is written in settings.</summary>
+    /// <summary>Returns the members in the syntax in which an operator writes the list in the settings.</summary>
     public static string Text(IEnumerable<Member> members) => string.Join(',', members.Select(Describe));
 
     private static string Describe(Member member) =>

@@ -5,20 +5,26 @@ using Loom.Raft.Options;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// The body of the first entry of a term. It brings into the log what <see cref="Lineage"/> needs, and apply cannot know.
-/// <code>
-/// u64 process │ i64 started at │ u64 token proof
-/// </code>
+/// The body of the first entry of a term. It writes to the log the facts about the leader's process that
+/// <see cref="Lineage"/> needs, because applying an entry may depend on nothing but the log.
 /// </summary>
-/// <param name="Process">See <see cref="LeaderTerm.Process"/>.</param>
-/// <param name="StartedAt">When that process opened its state, in ms since 1970 by its own clock.</param>
-/// <param name="TokenProof">Of the cluster's token.</param>
+/// <remarks><code>
+/// u64 process │ i64 started at │ u64 token proof
+/// </code></remarks>
+/// <param name="Process">The random number of the leader's process (<see cref="LeaderTerm.Process"/>).</param>
+/// <param name="StartedAt">When that process opened its state, in milliseconds since 1970 by its own clock.</param>
+/// <param name="TokenProof">The result of <see cref="ProofOf"/> for the cluster's token.</param>
 internal readonly record struct LeaderNote(ulong Process, long StartedAt, ulong TokenProof)
 {
     private const int Bytes = 24;
 
-    /// <summary>The hash of the token admits an observer, and a backup must not give it away. So it is hashed again.</summary>
-    /// <remarks>The default token is no secret. So a member without secrets does not load OpenSSL.</remarks>
+    /// <summary>
+    /// Returns a value by which a token can be recognized without revealing its hash. That hash is enough to be
+    /// admitted as an observer, and a backup must not leak it, so it is hashed again with SHA-256.
+    /// </summary>
+    /// <remarks>
+    /// The default token is no secret, and is not hashed again. So a member without secrets does not load OpenSSL.
+    /// </remarks>
     public static ulong ProofOf(ulong tokenHash)
     {
         if (tokenHash == InitialConfiguration.TokenHash(RaftOptionTable.ClusterToken.Default))
@@ -31,7 +37,9 @@ internal readonly record struct LeaderNote(ulong Process, long StartedAt, ulong 
         return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(bytes));
     }
 
-    /// <summary>Zeros where the entry has no note, as under a leader that a test steps.</summary>
+    /// <summary>
+    /// Returns the note in the entry, or a note of zeros if the entry has none, as under a leader that a test drives.
+    /// </summary>
     public static LeaderNote Of(in Entry entry)
     {
         WireReader reader = new(entry.Body.Span);

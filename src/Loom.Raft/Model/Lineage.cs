@@ -1,19 +1,22 @@
 namespace Loom.Raft.Model;
 
-/// <summary>A term that has committed entries.</summary>
-/// <param name="Term">Its number.</param>
-/// <param name="Process">The random number of its leader's process. A disk that goes back cannot bring that again.</param>
-/// <param name="First">The index of its first entry.</param>
+/// <summary>A term that has committed entries, and the process that led it.</summary>
+/// <param name="Term">The number of the term.</param>
+/// <param name="Process">The random number of the leader's process. It does not repeat even if a disk is reset to an
+/// older copy.</param>
+/// <param name="First">The index of the term's first entry.</param>
 internal readonly record struct LeaderTerm(long Term, ulong Process, long First);
 
-/// <summary>A cluster that a state was restored from.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="TokenProof">Of its token, which its observers still have.</param>
+/// <summary>A cluster from which a state was restored.</summary>
+/// <param name="Id">The id of that cluster.</param>
+/// <param name="TokenProof">A hash of that cluster's token (<see cref="LeaderNote.ProofOf"/>). Its observers still
+/// present that token.</param>
 internal readonly record struct EarlierCluster(ulong Id, ulong TokenProof);
 
 /// <summary>
-/// Which history a state belongs to: the terms that made it, and the clusters that it was restored from (H1, H2). It is
-/// a function of the log, and travels in checkpoints, snapshots and backups.
+/// Records which history a state belongs to: the terms that produced it, and the clusters from which it was restored.
+/// With it, a replica can tell whether an entry that an observer or a client has seen is still part of the cluster's
+/// history (rules H1 and H2). It is computed from the log alone, and is stored in checkpoints, snapshots and backups.
 /// <code>
 /// u64 cluster │ i64 index │ i64 formed at │ u64 token proof
 /// u32 n, n × (i64 term │ u64 process │ i64 first index) │ u32 n, n × (u64 cluster │ u64 token proof)
@@ -21,28 +24,32 @@ internal readonly record struct EarlierCluster(ulong Id, ulong TokenProof);
 /// </summary>
 internal sealed record Lineage
 {
-    /// <summary>A position of an older term counts as one of another history.</summary>
+    /// <summary>
+    /// The number of terms that are kept. A position in an older term counts as belonging to another history.
+    /// </summary>
     public const int MaxTerms = 1024;
 
     public const int MaxEarlier = 64;
 
     public static Lineage Empty { get; } = new();
 
-    /// <summary>0: none yet.</summary>
+    /// <summary>The id of the cluster, or 0 if there is none yet.</summary>
     public ulong Cluster { get; init; }
 
-    /// <summary>The last entry that it covers.</summary>
+    /// <summary>The index of the last entry that this lineage covers.</summary>
     public long Index { get; init; }
 
-    /// <summary>The <see cref="LeaderNote.StartedAt"/> of this cluster's first leader; 0: it has had none.</summary>
+    /// <summary>
+    /// The <see cref="LeaderNote.StartedAt"/> of this cluster's first leader, or 0 if it has had no leader yet.
+    /// </summary>
     public long FormedAt { get; init; }
 
     public ulong TokenProof { get; init; }
 
-    /// <summary>Ascending, over all restores.</summary>
+    /// <summary>The most recent terms in ascending order, including those from before a restore.</summary>
     public IReadOnlyList<LeaderTerm> Terms { get; init; } = [];
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>The clusters from which the state was restored, the oldest first.</summary>
     public IReadOnlyList<EarlierCluster> Earlier { get; init; } = [];
 
     public HistoryPosition Position =>
@@ -50,7 +57,10 @@ internal sealed record Lineage
 
     public Ancestry Ancestry => new(Cluster, FormedAt, [.. Earlier.Select(one => one.Id)]);
 
-    /// <summary>This history has that entry and all before it. False also where this replica is only behind.</summary>
+    /// <summary>
+    /// Returns whether this history has the entry at the position, and thus all entries before it. It also returns
+    /// false if this replica merely has not reached that entry yet.
+    /// </summary>
     public bool Contains(in HistoryPosition position)
     {
         long last = Index;
@@ -69,11 +79,13 @@ internal sealed record Lineage
     public long? TermAt(long index) =>
         index <= Index && Terms.LastOrDefault(one => one.First <= index) is { Term: > 0 } found ? found.Term : null;
 
-    /// <summary>An earlier cluster had this token.</summary>
+    /// <summary>Returns whether one of the earlier clusters had the token with this hash.</summary>
     public bool HadToken(ulong tokenHash) =>
         LeaderNote.ProofOf(tokenHash) is var proof && Earlier.Any(one => one.TokenProof == proof);
 
-    /// <summary>With these consecutive committed entries. It passes over those that it covers.</summary>
+    /// <summary>
+    /// Returns the lineage after these consecutive committed entries. Entries that it already covers are skipped.
+    /// </summary>
     public Lineage After(IReadOnlyList<Entry> entries)
     {
         if (entries is not [.., var last] || last.Index <= Index)
@@ -93,9 +105,10 @@ internal sealed record Lineage
         };
     }
 
-    /// <summary>What a new cluster begins with that is restored from this state.</summary>
-    /// <param name="from">The cluster of the backup.</param>
-    /// <param name="isCopy">The new cluster continues none, so no observer or client comes over.</param>
+    /// <summary>Returns the lineage with which a new cluster starts when it is restored from this state.</summary>
+    /// <param name="from">The id of the cluster that made the backup.</param>
+    /// <param name="isCopy">True if the new cluster is an independent copy. It then continues no other cluster, so no
+    /// observer or client moves over to it.</param>
     public Lineage Restored(ulong from, bool isCopy) =>
         new()
         {
@@ -123,7 +136,8 @@ internal sealed record Lineage
         });
     }
 
-    /// <exception cref="WireException">Not a lineage.</exception>
+    /// <summary>Reads a lineage that <see cref="Encode"/> has written.</summary>
+    /// <exception cref="WireException">The bytes are not a valid lineage.</exception>
     public static Lineage Decode(ref WireReader reader) =>
         new()
         {

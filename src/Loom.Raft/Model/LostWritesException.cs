@@ -1,4 +1,4 @@
 namespace Loom.Raft.Model;
 
-/// <summary>Ends a member that holds committed entries which its cluster lacks.</summary>
+/// <summary>Stops a member that holds committed entries which the rest of its cluster has lost (rule E16).</summary>
 internal sealed class LostWritesException(string message) : RaftException(RaftErrorCode.Stopped, message);

@@ -1,8 +1,11 @@
 namespace Loom.Raft.Model;
 
-/// <summary>What roles have in common.</summary>
+/// <summary>Extension methods that group the values of <see cref="MemberRole"/>.</summary>
 internal static class MemberRoles
 {
-    /// <summary>Has the data and serves reads, but does not vote.</summary>
+    /// <summary>
+    /// Returns whether the role is that of a standby or a suspended voter. Both have the data and serve reads, but do
+    /// not vote.
+    /// </summary>
     public static bool IsStandby(this MemberRole role) => role is MemberRole.Standby or MemberRole.Suspended;
 }

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>One step of a <see cref="MembershipChange"/>.</summary>
+/// <summary>One step of a <see cref="MembershipChange"/>, which adds, removes or changes one member.</summary>
 public sealed record MemberStep
 {
     [JsonConstructor]
@@ -23,35 +23,41 @@ public sealed record MemberStep
         PeerUrls = peerUrls ?? [];
     }
 
-    /// <summary>What it does.</summary>
+    /// <summary>What the step does.</summary>
     public MemberStepKind Kind { get; }
 
-    /// <summary>The member.</summary>
+    /// <summary>The id of the member that the step adds, removes or changes.</summary>
     public MemberId Id { get; }
 
-    /// <summary>Of a new member: its name. Empty: the first member that comes from its peer URLs names itself.</summary>
+    /// <summary>
+    /// The name of the member that is added. If it is empty, the first member that connects from these peer URLs
+    /// supplies its own name.
+    /// </summary>
     public string Name { get; }
 
-    /// <summary>Of a new member: where it stands. Empty: it says so itself.</summary>
+    /// <summary>
+    /// The datacenter of the member that is added. If it is empty, the member supplies it when it connects.
+    /// </summary>
     public string Datacenter { get; }
 
-    /// <summary>Of a new member: what it is for.</summary>
+    /// <summary>The role of the member that is added.</summary>
     public MemberRole Role { get; }
 
-    /// <summary>Of a new or changed member: where the others reach it.</summary>
+    /// <summary>Where the other members reach the member that is added or updated.</summary>
     public IReadOnlyList<string> PeerUrls { get; }
 
     /// <summary>
-    /// Takes a new member in. A member without a vote may have its peer URL. If that one has been dead for five seconds
-    /// and for two election timeouts, the same change removes it.
+    /// Returns a step that adds a new member. Its peer URL may still belong to a member without a vote. If that member
+    /// has been dead for five seconds and for two election timeouts, the same change removes it.
     /// </summary>
-    /// <param name="id">An id that no member ever had: draw it at random.</param>
-    /// <param name="name">Its name, or empty: the member says it when it comes.</param>
-    /// <param name="datacenter">Its datacenter, or empty: the member says it when it comes.</param>
-    /// <param name="role"><see cref="MemberRole.Joining"/> for a voter, which it becomes once it has the data;
-    /// <see cref="MemberRole.Standby"/>; or <see cref="MemberRole.Learner"/>, which stays one until it is
+    /// <param name="id">An id that no member ever had. Draw it at random.</param>
+    /// <param name="name">The member's name, or an empty text if the member shall supply it when it connects.</param>
+    /// <param name="datacenter">The member's datacenter, or an empty text if the member shall supply it when it
+    /// connects.</param>
+    /// <param name="role"><see cref="MemberRole.Joining"/> for a member that becomes a voter once it has the data,
+    /// <see cref="MemberRole.Standby"/>, or <see cref="MemberRole.Learner"/>, which stays a learner until it is
     /// promoted.</param>
-    /// <param name="peerUrls">Where the other members reach it; at least one.</param>
+    /// <param name="peerUrls">Where the other members reach the new one. At least one URL is required.</param>
     public static MemberStep Add(
         MemberId id,
         string name,
@@ -60,16 +66,16 @@ public sealed record MemberStep
         IReadOnlyList<string> peerUrls
     ) => new(MemberStepKind.Add, id, name, datacenter, role, peerUrls);
 
-    /// <summary>Makes a learner or a standby a voter.</summary>
+    /// <summary>Returns a step that makes a learner or a standby a voter.</summary>
     public static MemberStep Promote(MemberId id) => new(MemberStepKind.Promote, id);
 
-    /// <summary>Makes a voter a standby.</summary>
+    /// <summary>Returns a step that makes a voter a standby.</summary>
     public static MemberStep Demote(MemberId id) => new(MemberStepKind.Demote, id);
 
-    /// <summary>Takes a member out.</summary>
+    /// <summary>Returns a step that removes a member from the cluster.</summary>
     public static MemberStep Remove(MemberId id) => new(MemberStepKind.Remove, id);
 
-    /// <summary>Gives a member other peer URLs.</summary>
+    /// <summary>Returns a step that replaces the peer URLs of a member.</summary>
     public static MemberStep Update(MemberId id, IReadOnlyList<string> peerUrls) =>
         new(MemberStepKind.Update, id, peerUrls: peerUrls);
 }

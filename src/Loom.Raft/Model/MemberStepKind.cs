@@ -2,22 +2,24 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>What one step of a <see cref="MembershipChange"/> does. Values are on the wire: never renumber.</summary>
+/// <summary>
+/// What one step of a <see cref="MembershipChange"/> does. The numbers are sent between members, so they never change.
+/// </summary>
 [JsonConverter(typeof(JsonStringEnumConverter<MemberStepKind>))]
 public enum MemberStepKind : byte
 {
-    /// <summary>Takes a new member in.</summary>
+    /// <summary>Adds a new member.</summary>
     Add = 1,
 
-    /// <summary>Makes a learner or a standby a voter. It must be in step with the leader.</summary>
+    /// <summary>Makes a learner or a standby a voter. The member must have caught up with the leader.</summary>
     Promote = 2,
 
-    /// <summary>Makes a voter a standby: it goes on serving reads, and does not count any more.</summary>
+    /// <summary>Makes a voter a standby. The member still serves reads, but no longer counts for a quorum.</summary>
     Demote = 3,
 
-    /// <summary>Takes a member out. It learns of it and stops.</summary>
+    /// <summary>Removes a member. The member stops when it learns of its removal.</summary>
     Remove = 4,
 
-    /// <summary>Gives a member other peer URLs.</summary>
+    /// <summary>Replaces the peer URLs of a member.</summary>
     Update = 5,
 }

@@ -1,25 +1,32 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// A change of the members of a running cluster. All steps take effect together, or none does: the cluster decides with
-/// the majorities of the voters before and after until the change is committed.
-/// A step that is done already changes nothing, so the same change may be asked for again.
+/// A change of the members of a running cluster. All of its steps take effect together, or none does.
 /// </summary>
-/// <param name="Steps">What to do; at least one step, and one for each member.</param>
+/// <remarks>
+/// Until the change is committed, each decision needs a majority of both the old and the new voters. A step that is
+/// already done changes nothing, so it is safe to retry the same change.
+/// </remarks>
+/// <param name="Steps">The steps of the change. There must be at least one, and at most one for each member.</param>
 public sealed record MembershipChange(IReadOnlyList<MemberStep> Steps)
 {
     /// <summary>
-    /// The reason that calls of etcd's API give, since they have no field for one. It accepts that less may be lost. It
-    /// never accepts that one datacenter acknowledges writes alone.
+    /// The <see cref="AcceptRisk"/> of calls through etcd's API, which has no field for a reason. It allows a change
+    /// after which the cluster tolerates fewer failures, but never one after which a single datacenter could
+    /// acknowledge writes alone.
     /// </summary>
     public const string EtcdReason = "a call of etcd's API";
 
     /// <summary>
-    /// A change after which fewer datacenters or members may be lost is refused without a reason. So is one after
-    /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader. Default null.
+    /// The caller's reason for accepting a risky change, which the leader logs. Without a reason, the cluster refuses a
+    /// change after which it would survive the loss of fewer datacenters or members, or after which one datacenter
+    /// could acknowledge writes alone. The default is null.
     /// </summary>
     public string? AcceptRisk { get; init; }
 
-    /// <summary>A setting of the cluster and its new value (E13). Such a change has no steps. Null: none.</summary>
+    /// <summary>
+    /// The cluster-wide setting to change and its new value, or null if members change. A change of a setting has no
+    /// steps (rule E13).
+    /// </summary>
     internal (string Name, string Value)? Setting { get; init; }
 }

@@ -2,7 +2,9 @@ using Loom.Raft.Options;
 
 namespace Loom.Raft.Model;
 
-/// <summary>What a member says when it has run out of memory, so that its operator does not look for a fault of the disk.</summary>
+/// <summary>
+/// The advice that a member gives when it has run out of memory, so that its operator does not search for a disk fault.
+/// </summary>
 internal static class OutOfMemory
 {
     public static string Advice =>

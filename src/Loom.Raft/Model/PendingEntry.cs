@@ -1,6 +1,9 @@
 namespace Loom.Raft.Model;
 
-/// <summary>An entry that the holder of a read lease has received, and has not applied yet. Any thread reads it.</summary>
+/// <summary>
+/// An entry that the holder of a read lease has received but not applied yet. A read walks back through the chain of
+/// these entries to find the newest one that it must wait for. Any thread may read it.
+/// </summary>
 internal sealed class PendingEntry(long index, bool isCommand, ReadOnlyMemory<byte> payload, PendingEntry? previous)
 {
     private volatile PendingEntry? previous = previous;
@@ -8,19 +11,22 @@ internal sealed class PendingEntry(long index, bool isCommand, ReadOnlyMemory<by
 
     public long Index { get; } = index;
 
-    /// <summary>False: the state machine does not get this entry.</summary>
+    /// <summary>True if the entry is a command. The state machine gets no other entries.</summary>
     public bool IsCommand { get; } = isCommand;
 
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
-    /// <summary>The entry before it; null: that one is no longer kept.</summary>
+    /// <summary>The entry before this one, or null if that is no longer kept.</summary>
     public PendingEntry? Previous
     {
         get => previous;
         set => previous = value;
     }
 
-    /// <summary>What the first reader has made of the payload, for the later ones. The loop never decodes a command.</summary>
+    /// <summary>
+    /// A cache for what the first reader has decoded from the payload, so that later readers need not decode it again.
+    /// The consensus loop itself never decodes a command.
+    /// </summary>
     public object? Summary
     {
         get => summary;

@@ -6,7 +6,7 @@ namespace Loom.Raft;
 [JsonConverter(typeof(JsonStringEnumConverter<RaftErrorCode>))]
 public enum RaftErrorCode
 {
-    /// <summary>No leader with a quorum for three election timeouts.</summary>
+    /// <summary>No leader with a quorum has been heard for three election timeouts.</summary>
     NoQuorum = 1,
 
     /// <summary>A bounded queue is full.</summary>
@@ -18,10 +18,12 @@ public enum RaftErrorCode
     /// <summary>The node is stopping or stopped.</summary>
     Stopped = 4,
 
-    /// <summary>This member failed (disk, apply): it acknowledges nothing more.</summary>
+    /// <summary>
+    /// This member has failed, for example on its disk or while applying an entry. It acknowledges nothing more.
+    /// </summary>
     Failed = 5,
 
-    /// <summary>Leadership changed and every attempt was superseded.</summary>
+    /// <summary>The leader changed, and other entries replaced every attempt of the write.</summary>
     LeaderChanged = 6,
 
     /// <summary>The payload is larger than the node accepts.</summary>
@@ -30,29 +32,34 @@ public enum RaftErrorCode
     /// <summary>The named member cannot take leadership.</summary>
     BadTransferTarget = 8,
 
-    /// <summary>The data directory, address or configuration cannot be used; the message says what to do.</summary>
+    /// <summary>
+    /// The data directory, an address or the configuration cannot be used. The message says what to do.
+    /// </summary>
     CannotOpen = 9,
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>This member is not the leader.</summary>
     NotLeader = 10,
 
-    /// <summary>A file of the log or identity is damaged.</summary>
+    /// <summary>A file of the log, or the identity file, is damaged.</summary>
     Corruption = 11,
 
-    /// <summary>The disk has no space for it; nothing was changed.</summary>
+    /// <summary>The disk has no space for the call. Nothing was changed.</summary>
     NoSpace = 12,
 
     /// <summary>
-    /// A write went on while this member took its state from a snapshot, and its session ended before that: whether it
-    /// was applied cannot be known any more.
+    /// It can no longer be known whether the write was applied. This member replaced its state with a snapshot while
+    /// the write was pending, and the write's session had ended before that snapshot.
     /// </summary>
     OutcomeLost = 13,
 
     /// <summary>
-    /// The cluster does not take this change of its members: <see cref="MembershipRefusedException.Refusal"/>.
+    /// The cluster has refused a change of its members. <see cref="MembershipRefusedException.Refusal"/> says why.
     /// </summary>
     MembershipRefused = 14,
 
-    /// <summary>The cluster was restored, or its disks went back, while this observer had the call.</summary>
+    /// <summary>
+    /// While the call was pending on this observer, the cluster was restored from a backup, or its disks were reset to
+    /// older copies.
+    /// </summary>
     NewHistory = 15,
 }

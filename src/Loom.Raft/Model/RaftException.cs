@@ -3,7 +3,10 @@ namespace Loom.Raft;
 /// <summary>A call of a <c>RaftNode</c> failed.</summary>
 public class RaftException : Exception
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>
+    /// Creates the exception with its code and message. For a write, <paramref name="outcome"/> says whether it may
+    /// have been applied.
+    /// </summary>
     public RaftException(
         RaftErrorCode code,
         string message,
@@ -17,16 +20,24 @@ public class RaftException : Exception
         Cause = message;
     }
 
-    /// <summary>What happened.</summary>
+    /// <summary>The kind of failure.</summary>
     public RaftErrorCode Code { get; }
 
-    /// <summary>For a write: what is known of it.</summary>
+    /// <summary>
+    /// Says whether the failed write certainly was not applied, or may have been. It matters only for writes.
+    /// </summary>
     public WriteOutcome Outcome { get; }
 
-    /// <summary>CannotOpen, because another process holds the data directory. The same open works once that one has ended.</summary>
+    /// <summary>
+    /// True if the code is CannotOpen because another process holds the data directory. The same open succeeds once
+    /// that process has ended.
+    /// </summary>
     public bool IsDirectoryInUse { get; internal init; }
 
-    /// <summary>For a write: how long it had waited in this member. Zero: not at all, or it was not measured.</summary>
+    /// <summary>
+    /// How long the failed write had waited in this member. It is zero if the write did not wait, or the time was not
+    /// measured.
+    /// </summary>
     public TimeSpan Waited { get; internal set; }
 
     /// <summary>

@@ -3,8 +3,8 @@ using Loom.Raft.Options;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// Copies the options once at open, so that later changes of the caller's object change nothing, and refuses what
-/// cannot work.
+/// Validates the options when a node opens, and copies them, so that later changes of the caller's object have no
+/// effect.
 /// </summary>
 internal static class RaftNodeOptionsCheck
 {
@@ -17,8 +17,8 @@ internal static class RaftNodeOptionsCheck
     }
 
     /// <summary>
-    /// Faults of the single settings; those of the list of members are in
-    /// <see cref="Model.InitialConfiguration"/>, because a used directory ignores the list (N5).
+    /// Returns one sentence for each invalid option. <see cref="Model.InitialConfiguration"/> checks the list of
+    /// members separately, because a data directory that is in use ignores that list (rule N5).
     /// </summary>
     public static List<string> Errors(RaftNodeOptions options) =>
         [

@@ -2,109 +2,127 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>State of a replica.</summary>
+/// <summary>The status of a replica at one moment: its role, its progress in the log, and its problems.</summary>
 public sealed record RaftNodeStatus
 {
-    /// <summary>Hash of the initial configuration and the token; zero before formation.</summary>
+    /// <summary>
+    /// The cluster's id, which is a hash of the initial configuration and the token. It is zero until the cluster has
+    /// formed.
+    /// </summary>
     public ulong ClusterId { get; init; }
 
-    /// <summary>This member.</summary>
+    /// <summary>The id of this replica.</summary>
     public MemberId MemberId { get; init; }
 
-    /// <summary>What this member does now.</summary>
+    /// <summary>What this replica is doing at the moment, such as leading or following.</summary>
     [JsonConverter(typeof(ReplicaRoleText))]
     public ReplicaRole Role { get; init; }
 
-    /// <summary>Current term.</summary>
+    /// <summary>The current Raft term, as far as this replica knows.</summary>
     public long Term { get; init; }
 
-    /// <summary>Known leader, or none.</summary>
+    /// <summary>The leader that this replica knows, or None.</summary>
     public MemberId Leader { get; init; }
 
-    /// <summary>On an observer: the member that feeds it. None on a member, and while the observer looks for one.</summary>
+    /// <summary>
+    /// On an observer, the member from which it gets its entries. It is None on a member, and while the observer is
+    /// looking for a source.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public MemberId Source { get; init; }
 
-    /// <summary>This replica is an observer, also while its <see cref="Role"/> is forming, failed or stopped.</summary>
+    /// <summary>
+    /// True if this replica is an observer, even while its <see cref="Role"/> says forming, failed or stopped.
+    /// </summary>
     internal bool IsObserver { get; init; }
 
-    /// <summary>On an observer: its datacenter, which no configuration holds. Elsewhere null.</summary>
+    /// <summary>On an observer, its datacenter, which no configuration records. On a member it is null.</summary>
     internal string? ObserverDatacenter { get; init; }
 
-    /// <summary>How many observers this member feeds.</summary>
+    /// <summary>The number of observers that get their entries from this member.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Observers { get; init; }
 
-    /// <summary>The newest feature level that all of these observers speak; 0: there is none.</summary>
+    /// <summary>
+    /// The newest feature level that all observers of this member support, or 0 if it has no observers.
+    /// </summary>
     internal int ObserverLevel { get; init; }
 
-    /// <summary>What those observers say of their clocks.</summary>
+    /// <summary>What the observers of this member report about their clocks.</summary>
     internal IReadOnlyList<Model.ObserverClock> ObserverClocks { get; init; } = [];
 
-    /// <summary>The cluster of an observer that this member has just refused, because it does not continue it. 0: none.</summary>
+    /// <summary>
+    /// The cluster id of an observer that this member has recently refused, because this cluster does not continue that
+    /// one. It is 0 if there is no such observer.
+    /// </summary>
     internal ulong RefusedCluster { get; init; }
 
-    /// <summary>On an observer: its last source has lost records, and no member has a copy.</summary>
+    /// <summary>On an observer, true if its last source has lost records of which no member has a copy.</summary>
     internal bool SourceLacksData { get; init; }
 
     /// <summary>Up to ten observers that have, or have kept, entries which this cluster has lost.</summary>
     internal IReadOnlyList<Model.NewerObserver> NewerObservers { get; init; } = [];
 
-    /// <summary>Last index in the log here.</summary>
+    /// <summary>The index of the last entry in this replica's log.</summary>
     public long LastIndex { get; init; }
 
-    /// <summary>Commit index known here.</summary>
+    /// <summary>The highest index that this replica knows to be committed.</summary>
     public long CommitIndex { get; init; }
 
-    /// <summary>The newest version of the protocol between members that this member speaks.</summary>
+    /// <summary>The newest version of the protocol between members that this member supports.</summary>
     public int ProtocolVersion { get; init; } = Model.FeatureLevel.Newest;
 
     /// <summary>
-    /// The <see cref="Configuration.FeatureLevel"/> that is committed, as known here: no member falls behind it any
-    /// more, so what needs it may be proposed.
+    /// The <see cref="Configuration.FeatureLevel"/> that this replica knows to be committed. No member can fall below
+    /// it any more, so it is safe to propose commands that need this level.
     /// </summary>
     public int FeatureLevel { get; init; } = Model.FeatureLevel.First;
 
-    /// <summary>Applied index here.</summary>
+    /// <summary>The index of the last entry that this replica has applied to its state.</summary>
     public long AppliedIndex { get; init; }
 
     /// <summary>
-    /// Index of the newest durable checkpoint of the state here: a restart replays the log from there. 0: none yet.
+    /// The index of this replica's newest durable checkpoint, or 0 if it has none yet. A restart replays the log from
+    /// there.
     /// </summary>
     public long CheckpointIndex { get; init; }
 
     /// <summary>
-    /// Index at which the state here was found to differ from that of a strict majority: this member serves no
-    /// reads and takes no writes until its state has been replaced by a healthy member's, which begins by itself. 0: it
-    /// does not differ.
+    /// The index at which this member's state was found to differ from that of a strict majority, or 0 if it does not
+    /// differ. Such a member serves no reads and accepts no writes until it has replaced its state with that of a
+    /// healthy member, which it does automatically.
     /// </summary>
     public long QuarantinedAt { get; init; }
 
     /// <summary>
-    /// Index at which the members' states differ without a strict majority that agrees: an operator must decide
-    /// which to keep. 0: no such thing was seen.
+    /// The index at which the members' states differ without a strict majority that agrees, or 0 if that was not seen.
+    /// An operator must then decide which state to keep.
     /// </summary>
     public long StatesDifferAt { get; init; }
 
-    /// <summary>Cluster time of the last applied entry, ns.</summary>
+    /// <summary>The cluster time of the last applied entry, in nanoseconds.</summary>
     public long ClusterTime { get; init; }
 
     /// <summary>
-    /// On the leader the cluster time that an entry appended now would be stamped with, as of this picture, which
-    /// is at most a tenth of a second old while the node runs; elsewhere the stamp of the last entry of the log. Never
-    /// behind <see cref="ClusterTime"/> on the leader.
+    /// On the leader, the cluster time that an entry would get if it were appended at the moment of this status. It is
+    /// never behind <see cref="ClusterTime"/> there. On other replicas, it is the cluster time of the last entry in the
+    /// log. While the node runs, a status is at most a tenth of a second old.
     /// </summary>
     public long LogTime { get; init; }
 
     /// <summary>
-    /// Rolling 128-bit hash over everything applied: equal on all replicas at one applied index.
+    /// A rolling 128-bit hash of everything that was applied. It is equal on all replicas that have the same applied
+    /// index.
     /// </summary>
     public UInt128 ApplyHash { get; init; }
 
-    /// <summary>No leader with a quorum was heard for three election timeouts.</summary>
+    /// <summary>True if no leader with a quorum has been heard for three election timeouts.</summary>
     public bool NoQuorum { get; init; }
 
-    /// <summary>No leader was heard for longer than a failover takes. Calls still wait, but another member may serve them.</summary>
+    /// <summary>
+    /// True if no leader has been heard for longer than a failover takes. Calls still wait here, but another member may
+    /// be able to serve them.
+    /// </summary>
     internal bool IsCutOff { get; init; }
 
     /// <summary>The flush or the write that this replica waits for, whether it is overdue or not. It is null if there is none.</summary>
@@ -116,10 +134,13 @@ public sealed record RaftNodeStatus
     /// </summary>
     public string? Stall { get; init; }
 
-    /// <summary>The leader, or an observer's source, is gone, and is being replaced. Callers should wait, and see no error.</summary>
+    /// <summary>
+    /// True while the leader, or an observer's source, is gone and is being replaced. Callers should wait, and see no
+    /// error.
+    /// </summary>
     internal bool IsElecting { get; init; }
 
-    /// <summary>A leader with a quorum is known, or is being elected.</summary>
+    /// <summary>True if a leader with a quorum is known, or is being elected.</summary>
     internal bool ExpectsLeader => !NoQuorum && (!Leader.IsNone || IsElecting);
 
     /// <inheritdoc cref="Consensus.RaftCore.LastFailover"/>
@@ -128,33 +149,42 @@ public sealed record RaftNodeStatus
     /// <inheritdoc cref="Consensus.RaftCore.NextFailover"/>
     internal Model.FailoverEstimate? NextFailover { get; init; }
 
-    /// <summary>Why the replica failed, or null.</summary>
+    /// <summary>Why the replica has failed, or null if it has not.</summary>
     public string? Failure { get; init; }
 
     /// <summary>
-    /// Voters that the leader cannot count on now: it does not hear them, they write nothing, or they are more than an
-    /// election timeout behind. As of the leader's last heartbeat; empty where no leader is known.
+    /// The voters on which the leader cannot rely now, because it does not hear them, they flush nothing, or they lag
+    /// by more than an election timeout. The list is as of the leader's last heartbeat, and is empty if no leader is
+    /// known.
     /// </summary>
     public IReadOnlyList<MemberId> MissingVoters { get; init; } = [];
 
-    /// <summary>As <see cref="MissingVoters"/>, for the members of all roles.</summary>
+    /// <summary>
+    /// The members of all roles on which the leader cannot rely now, by the same test as <see cref="MissingVoters"/>.
+    /// </summary>
     public IReadOnlyList<MemberId> MissingMembers { get; init; } = [];
 
-    /// <summary>This member holds a read lease: it serves linearizable reads without the network.</summary>
+    /// <summary>
+    /// True if this member holds a read lease, which lets it serve linearizable reads without the network.
+    /// </summary>
     public bool HoldsReadLease { get; init; }
 
-    /// <summary>On the leader: the other members with a read lease. Each write waits for them. Elsewhere empty.</summary>
+    /// <summary>
+    /// On the leader, the other members that hold a read lease. Each write waits for them. On other replicas the list
+    /// is empty.
+    /// </summary>
     public IReadOnlyList<MemberId> ReadLeaseHolders { get; init; } = [];
 
     /// <summary>
-    /// On the leader: voters that it hears, and that do not hear each other. Without this leader they may form no
-    /// quorum. Elsewhere empty.
+    /// On the leader, the pairs of voters that it hears but that do not hear each other. If this leader is lost, they
+    /// may be unable to form a quorum. On other replicas the list is empty.
     /// </summary>
     internal IReadOnlyList<CutLink> CutLinks { get; init; } = [];
 
     /// <summary>
-    /// What may be lost from here on, e.g. "You can lose any one datacenter.": without <see cref="MissingVoters"/>
-    /// and across links that are cut. Empty before formation.
+    /// A sentence that says which further failures the cluster would survive, such as "You can lose any one
+    /// datacenter." It takes <see cref="MissingVoters"/> and broken links into account. It is empty until the cluster
+    /// has formed.
     /// </summary>
     public string Placement
     {
@@ -162,50 +192,59 @@ public sealed record RaftNodeStatus
         init;
     }
 
-    /// <summary>The first reader makes the text, so that neither its cost nor its failure is the loop's (E11).</summary>
+    /// <summary>
+    /// Computes <see cref="Placement"/> for its first reader, so that neither the cost nor a failure of that
+    /// computation affects the consensus loop (rule E11).
+    /// </summary>
     internal Lazy<string>? LazyPlacement { get; init; }
 
     /// <summary>
-    /// On the leader: what the autopilot does now for what may be lost, and why. Elsewhere null.
+    /// On the leader, a text that says what the autopilot is doing to keep the cluster tolerant of failures, and why.
+    /// On other replicas it is null.
     /// </summary>
     public string? Autopilot { get; init; }
 
-    /// <summary>This member leads, and its autopilot is on and has nothing to do.</summary>
+    /// <summary>True if this member is the leader, and its autopilot is on and has nothing to do.</summary>
     internal bool IsAutopilotIdle { get; init; }
 
     /// <summary>
-    /// What keeps this member from taking part: whom formation waits for, or who refuses it and why (wrong token, an
-    /// emptied directory, …). Null: nothing.
+    /// What keeps this member from taking part in the cluster, or null if nothing does. The text names the members that
+    /// formation waits for, or the member that refuses this one and the reason, such as a wrong token or an emptied
+    /// directory.
     /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>
-    /// Why the log takes nothing now: the disk is full. The member acknowledges nothing meanwhile, serves local reads,
-    /// and goes on by itself when there is space. Null: it does not pause.
+    /// A text that says why the log accepts no entries now, which is a full disk, or null if the log is not paused.
+    /// During the pause the member acknowledges nothing, but serves local reads. It resumes by itself when there is
+    /// space.
     /// </summary>
     public string? LogPause { get; init; }
 
     /// <summary>
-    /// Why nothing is applied now: there is no space for it. It goes on by itself when there is. Null: it does not
-    /// pause.
+    /// A text that says why no entries are applied now, or null if applying is not paused. The disk may be full, or an
+    /// entry may need data that only another member has. Applying resumes by itself.
     /// </summary>
     public string? ApplyPause { get; init; }
 
-    /// <summary>The applier pauses for data that another member has, and not for space (S9).</summary>
+    /// <summary>
+    /// True if the applier is paused because it needs data from another member, and not because the disk is full (rule
+    /// S9).
+    /// </summary>
     internal bool ApplyLacksData { get; init; }
 
-    /// <summary>Why the log or the applier waits for space; null: neither does.</summary>
+    /// <summary>A text that says why the log or the applier waits for disk space, or null if neither does.</summary>
     internal string? SpacePause => LogPause ?? (ApplyLacksData ? null : ApplyPause);
 
-    /// <summary>Bytes of the log on disk.</summary>
+    /// <summary>The size of the log on disk, in bytes.</summary>
     public long LogBytes { get; init; }
 
-    /// <summary>The snapshot that is on its way to this member, or null.</summary>
+    /// <summary>The progress of the snapshot that this member is downloading, or null if there is none.</summary>
     public SnapshotProgress? Snapshot { get; init; }
 
-    /// <summary>This member needs a snapshot, and no member that responds has one to give.</summary>
+    /// <summary>True if this member needs a snapshot, and no member that responds can provide one.</summary>
     internal bool LacksSource { get; init; }
 
-    /// <summary>One row per other member.</summary>
+    /// <summary>The status of each other member, as this replica sees it.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
 }

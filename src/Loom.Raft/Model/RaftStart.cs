@@ -1,17 +1,19 @@
 namespace Loom.Raft;
 
-/// <summary>One start of a member in its data directory.</summary>
+/// <summary>One start of a member's process on its data directory.</summary>
 internal sealed record RaftStart
 {
-    /// <summary>The member.</summary>
+    /// <summary>The id of the member that started.</summary>
     public MemberId Member { get; init; }
 
-    /// <summary>The random number of its directory. A copy of the directory has the same.</summary>
+    /// <summary>
+    /// The random number that identifies the member's data directory. A copy of the directory has the same number.
+    /// </summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>Which start it was; the first is 1.</summary>
+    /// <summary>The sequence number of this start. The first start has number 1.</summary>
     public long Number { get; init; }
 
-    /// <summary>The random number of the process.</summary>
+    /// <summary>The random number that the process drew for this start.</summary>
     public ulong Process { get; init; }
 }

@@ -3,21 +3,26 @@ using Loom.Raft.Model;
 namespace Loom.Raft;
 
 /// <summary>
-/// The starts that a data directory remembers: its own, and those of other members. They show which directory is an old
-/// copy.
+/// The process starts that a data directory remembers: its own, and those of other members. Comparing these reports
+/// shows which directory is an old copy.
 /// </summary>
 internal sealed record RaftStartsReport
 {
-    /// <summary>Its own last start.</summary>
+    /// <summary>The last start of the member that owns the directory.</summary>
     public required RaftStart Last { get; init; }
 
-    /// <summary>The processes of its starts before that, the latest first; 63 at most.</summary>
+    /// <summary>
+    /// The random numbers of the processes of that member's earlier starts, the latest first. There are at most 63.
+    /// </summary>
     public required IReadOnlyList<ulong> Earlier { get; init; }
 
-    /// <summary>Of each other member, the last start that this one has met.</summary>
+    /// <summary>For each other member, the last start that this member has seen.</summary>
     public required IReadOnlyList<RaftStart> Met { get; init; }
 
-    /// <summary>Whether this is a start of the same member that the directory never had. Then it is an old copy.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="start"/> is a start of the same member that this directory has never seen. If
+    /// so, this directory is an old copy.
+    /// </summary>
     public bool Lacks(RaftStart start)
     {
         ArgumentNullException.ThrowIfNull(start);

@@ -1,29 +1,36 @@
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// A member's read lease at one moment (G4). The loop publishes it before any message of that step leaves. So a reader
-/// that takes it, and then finds its clock before <see cref="Until"/>, knows that no entry behind <see cref="Index"/> was
-/// committed when the read began. The reader may pause for any time afterwards.
+/// A member's read lease at one moment. It lets a reader decide, without the network, which entries it must wait for
+/// (rule G4).
 /// </summary>
-/// <param name="Term">The term of the leader that granted it.</param>
-/// <param name="Until">The time of this member's clock at which it ends, ns.</param>
-/// <param name="Index">A read of everything waits until this entry is applied.</param>
-/// <param name="Applied">This member's state has all entries up to here.</param>
-/// <param name="Newest">The entry at <paramref name="Index"/>; null: it is applied, or not known here.</param>
+/// <remarks>
+/// The consensus loop publishes this value after each step, before any message of that step leaves. A reader takes it,
+/// and then checks that its clock is before <see cref="Until"/>. If so, no entry after <see cref="Index"/> was
+/// committed when the read started. The reader may pause for any time after that check.
+/// </remarks>
+/// <param name="Term">The term of the leader that granted the lease.</param>
+/// <param name="Until">When the lease ends, in nanoseconds of this member's clock.</param>
+/// <param name="Index">The entry that must be applied before a read of the whole state may proceed.</param>
+/// <param name="Applied">The index up to which this member's state has all entries.</param>
+/// <param name="Newest">The entry at <paramref name="Index"/>, or null if it is already applied or not known
+/// here.</param>
 internal sealed record ReadLease(long Term, long Until, long Index, long Applied, PendingEntry? Newest)
 {
-    /// <summary>Writes that a reader looks through at most. It waits for older ones, whatever they write.</summary>
+    /// <summary>
+    /// The maximum number of pending writes that a reader examines. It waits for all older ones, whatever they write.
+    /// </summary>
     public const int MaxPending = 1024;
 
     /// <summary>
-    /// The <see cref="Configuration.ReadLeaseScope"/> for which it holds. If that is not empty, entries behind
-    /// <see cref="Index"/> may be committed, but none that may change a read inside this scope (G9).
+    /// The <see cref="Configuration.ReadLeaseScope"/> for which the lease holds. If it is not empty, entries after
+    /// <see cref="Index"/> may be committed, but none that could change a read inside this scope (rule G9).
     /// </summary>
     public string Scope { get; init; } = "";
 
-    /// <summary>The newest entry that a read must wait for; 0: it waits for none.</summary>
-    /// <param name="scope">What the read looks at.</param>
-    /// <param name="affects">Whether a command may change the result of that read.</param>
+    /// <summary>Returns the index of the newest entry that a read must wait for, or 0 if it need not wait.</summary>
+    /// <param name="scope">The part of the state that the read looks at.</param>
+    /// <param name="affects">Returns whether a command may change the result of that read.</param>
     public long IndexFor<TScope>(TScope scope, Func<PendingEntry, TScope, bool> affects)
     {
         // Writes that share an entry have the same index. The chain ends only between two entries.

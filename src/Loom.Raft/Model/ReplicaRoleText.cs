@@ -3,13 +3,15 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>The text of a role in logs, on the wire and in the JSON of a status: "leader".</summary>
+/// <summary>
+/// Converts a <see cref="ReplicaRole"/> to its text, such as "leader", for logs, messages and the JSON of a status.
+/// </summary>
 internal sealed class ReplicaRoleText : JsonStringEnumConverter<ReplicaRole>
 {
-    /// <summary>Writes the text of a role as JSON, and reads it.</summary>
+    /// <summary>Creates the JSON converter, which reads and writes roles in camel case.</summary>
     public ReplicaRoleText()
         : base(JsonNamingPolicy.CamelCase) { }
 
-    /// <summary>The text of <paramref name="role"/>.</summary>
+    /// <summary>Returns the text of <paramref name="role"/>.</summary>
     public static string Of(ReplicaRole role) => JsonNamingPolicy.CamelCase.ConvertName(role.ToString());
 }

@@ -3,24 +3,35 @@ using DotNext.Diagnostics;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// Learns how regularly the beats of one link arrive, and says which silence is unusual there. It wraps DotNext's accrual
-/// failure detector. Times are ns, and come as arguments. Not safe for several threads.
+/// Learns how regularly the heartbeats of one link arrive, and computes how long a silence must be to be unusual there.
+/// On a steady link, a failure is so noticed long before a fixed timeout would expire.
 /// </summary>
-/// <param name="interval">The expected time between two beats.</param>
+/// <remarks>
+/// It wraps DotNext's phi accrual failure detector. It reads no clock: times are arguments, in nanoseconds. It is not
+/// thread-safe.
+/// </remarks>
+/// <param name="interval">The expected time between two heartbeats.</param>
 internal sealed class SilenceDetector(long interval)
 {
-    /// <summary>By the beats so far, a live peer is this silent once in 10^8 times.</summary>
+    /// <summary>
+    /// The value of phi from which a silence is unusual. By the heartbeats so far, a live peer is silent for that long
+    /// once in 10^8 times.
+    /// </summary>
     private const double Threshold = 8;
 
-    /// <summary>Fewer beats say little about a link.</summary>
+    /// <summary>The number of heartbeats that are needed for a timeout. Fewer say too little about a link.</summary>
     private const int LeastBeats = 8;
 
-    /// <summary>A busy machine holds up a thread by tens of ms, however short the interval is.</summary>
+    /// <summary>
+    /// The smallest deviation that is assumed, in nanoseconds. A busy machine delays a thread by tens of milliseconds,
+    /// however short the interval is.
+    /// </summary>
     private const long SchedulingDeviation = 15_000_000;
 
     private const long Precision = 1_000_000;
 
-    // DotNext ignores each beat that comes above its threshold, and then suspects that peer for ever.
+    // DotNext's own threshold is disabled. DotNext ignores each heartbeat that arrives above it, and would then suspect
+    // that peer forever.
     private readonly PhiAccrualFailureDetector phi = new(TimeSpan.FromTicks(interval / 100))
     {
         Threshold = double.MaxValue,
@@ -30,21 +41,26 @@ internal sealed class SilenceDetector(long interval)
     private readonly long leastDeviation = LeastDeviationOf(interval);
     private readonly long halfInterval = interval / 2;
 
-    /// <summary>The sum of the learned gaps. It is the clock that DotNext sees.</summary>
+    /// <summary>The sum of the learned gaps. DotNext sees it as its clock.</summary>
     private long elapsed = interval;
     private long unusual = interval;
     private int beats;
     private bool hasBacklog;
 
-    /// <summary>With perfectly even gaps, DotNext's phi can become NaN for good (findings/dotnext-phi-even-beats.sh).</summary>
+    /// <summary>
+    /// Nanoseconds that are added to and subtracted from the gaps in turn. With perfectly even gaps, DotNext's phi can
+    /// become NaN permanently (findings/dotnext-phi-even-beats.sh).
+    /// </summary>
     private long dither = 50_000;
 
-    /// <summary>The shortest unusual silence; long.MaxValue while too few beats are known.</summary>
+    /// <summary>
+    /// The shortest silence that is unusual on this link, or long.MaxValue while too few heartbeats are known.
+    /// </summary>
     public long Timeout => beats < LeastBeats ? long.MaxValue : unusual;
 
     /// <summary>
-    /// Takes the time between two beats. An outage would blunt the detector. So it counts only as one late beat, and the
-    /// beats that it has held up do not count.
+    /// Learns from the time between two heartbeats. An outage would make the detector too tolerant, so it counts only
+    /// as one late heartbeat, and the burst of heartbeats that it has delayed is ignored.
     /// </summary>
     public void Learn(long gap)
     {
@@ -68,7 +84,9 @@ internal sealed class SilenceDetector(long interval)
         unusual = FindUnusual();
     }
 
-    /// <summary>Phi after this silence; 0 before the first beat.</summary>
+    /// <summary>
+    /// Returns the level of suspicion (phi) after a silence of this length. It is 0 before the first heartbeat.
+    /// </summary>
     public double Suspicion(long silence) => phi.GetValue(StampOf(elapsed + silence));
 
     private long FindUnusual()
@@ -88,7 +106,10 @@ internal sealed class SilenceDetector(long interval)
         return above;
     }
 
-    /// <summary>A link without jitter gets about five of these beyond the interval: 178 ms in all with the default one.</summary>
+    /// <summary>
+    /// Returns the smallest standard deviation that the detector assumes. On a link without jitter, the timeout is the
+    /// interval plus about five of these deviations, which is 178 ms for the default interval.
+    /// </summary>
     private static long LeastDeviationOf(long interval) => Math.Max(SchedulingDeviation, interval * 15 / 100);
 
     private static Timestamp StampOf(long time) => new(TimeSpan.FromTicks(time / 100));

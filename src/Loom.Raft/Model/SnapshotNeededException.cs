@@ -1,12 +1,12 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// No state on this member's disk can be used, and its log does not reach back far enough to rebuild one: it needs a
-/// snapshot of another member that holds at least <see cref="MinIndex"/>.
+/// No state on this member's disk can be used, and its log does not reach back far enough to rebuild one. The member
+/// needs a snapshot from another member that reaches at least <see cref="MinIndex"/>.
 /// </summary>
 public sealed class SnapshotNeededException : RaftException
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the exception. <paramref name="what"/> says why the state on disk cannot be used.</summary>
     public SnapshotNeededException(long minIndex, string what, Exception? inner = null)
         : base(
             RaftErrorCode.Corruption,
@@ -15,6 +15,6 @@ public sealed class SnapshotNeededException : RaftException
             inner
         ) => MinIndex = minIndex;
 
-    /// <summary>What the snapshot must hold at least: the log of this member begins after it.</summary>
+    /// <summary>The lowest index that the snapshot must reach. This member's log starts after that index.</summary>
     public long MinIndex { get; }
 }

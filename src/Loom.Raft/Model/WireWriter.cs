@@ -4,10 +4,11 @@ using System.Text;
 namespace Loom.Raft;
 
 /// <summary>
-/// A growing buffer of little-endian fields. Kept and reused by its owner, whose message limit is its limit.
+/// Writes little-endian fields into a buffer that grows as needed. Its owner keeps and reuses it. It has no size limit
+/// of its own, so the owner's limit for a message bounds it.
 /// </summary>
-/// <param name="capacity">The first size of the buffer.</param>
-/// <param name="keptBytes"><see cref="Clear"/> drops a buffer that has grown beyond this.</param>
+/// <param name="capacity">The initial size of the buffer, in bytes.</param>
+/// <param name="keptBytes">The size above which <see cref="Clear"/> replaces the buffer with a small one.</param>
 internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 1024)
 {
     private byte[] buffer = new byte[capacity];
@@ -16,10 +17,13 @@ internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 102
 
     public ReadOnlySpan<byte> Written => buffer.AsSpan(0, Length);
 
-    /// <summary>As <see cref="Written"/>, for a caller that keeps it.</summary>
+    /// <summary>The written bytes, like <see cref="Written"/>, for a caller that must keep them.</summary>
     public ReadOnlyMemory<byte> Memory => buffer.AsMemory(0, Length);
 
-    /// <summary>The written bytes for patching: headers are filled in after their bodies.</summary>
+    /// <summary>
+    /// Returns the written bytes from an offset on, so that the caller can fill in a header after it has written the
+    /// body.
+    /// </summary>
     public Span<byte> Patch(int from) => buffer.AsSpan(from, Length - from);
 
     public void Clear()
@@ -32,7 +36,10 @@ internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 102
         }
     }
 
-    /// <summary>The next bytes to fill in. An earlier span must not be written any more: the buffer may have moved.</summary>
+    /// <summary>
+    /// Appends this many bytes, and returns them for the caller to fill in. Spans from earlier calls must not be
+    /// written any more, because the buffer may have moved.
+    /// </summary>
     public Span<byte> Reserve(int bytes)
     {
         if (buffer.Length - Length < bytes)
@@ -63,29 +70,29 @@ internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 102
 
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
-    /// <summary>Length u32, then the bytes.</summary>
+    /// <summary>Writes the length as four bytes, and then the bytes.</summary>
     public void Blob(ReadOnlySpan<byte> value)
     {
         UInt32((uint)value.Length);
         Bytes(value);
     }
 
-    /// <summary>With a length of two bytes.</summary>
+    /// <summary>Writes the length as two bytes, and then the bytes.</summary>
     public void ShortBlob(ReadOnlySpan<byte> value)
     {
         UInt16(value.Length);
         Bytes(value);
     }
 
-    /// <summary>UTF-8 with its length.</summary>
+    /// <summary>Writes a text as UTF-8, after its length in four bytes.</summary>
     public void Text(string value) => Blob(Encoding.UTF8.GetBytes(value));
 
-    /// <summary>UTF-8 with a length of two bytes.</summary>
+    /// <summary>Writes a text as UTF-8, after its length in two bytes.</summary>
     public void ShortText(string value) => ShortBlob(Encoding.UTF8.GetBytes(value));
 
     public void Texts(IReadOnlyList<string> values) => List(values, static (writer, value) => writer.Text(value));
 
-    /// <summary>Count u32, then the items.</summary>
+    /// <summary>Writes the number of items as four bytes, and then each item.</summary>
     public void List<T>(IReadOnlyList<T> items, Action<WireWriter, T> write)
     {
         Int32(items.Count);
@@ -96,12 +103,12 @@ internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 102
     }
 }
 
-/// <summary>Reads one value.</summary>
+/// <summary>A function that reads one value from a <see cref="WireReader"/>.</summary>
 internal delegate T WireDecoder<T>(ref WireReader reader);
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. Every length is checked against what is there before anything is
-/// allocated; a short or odd body is a <see cref="WireException"/>.
+/// Reads what <see cref="WireWriter"/> has written. It checks every length against the remaining bytes before it
+/// allocates anything, and throws <see cref="WireException"/> if the input is too short or malformed.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
@@ -167,8 +174,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>
-    /// A count of items that take at least <paramref name="itemBytes"/> each, so that a lying count cannot make us
-    /// allocate.
+    /// Reads a number of items, and checks that the remaining bytes can hold that many items of at least
+    /// <paramref name="itemBytes"/> each. So a false count cannot cause a huge allocation.
     /// </summary>
     public int Count(int itemBytes)
     {
@@ -182,7 +189,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public string[] Texts() => List(4, static (ref reader) => reader.Text());
 
-    /// <summary>A <see cref="Count"/> of at most <paramref name="maxCount"/>, then the items.</summary>
+    /// <summary>Reads a <see cref="Count"/> of at most <paramref name="maxCount"/>, and then that many items.</summary>
     public T[] List<T>(int itemBytes, WireDecoder<T> read, int maxCount = int.MaxValue, string what = "items")
     {
         int count = Count(itemBytes);
@@ -197,7 +204,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return items;
     }
 
-    /// <summary>Nothing may follow: a longer body is of a version we do not know.</summary>
+    /// <summary>
+    /// Checks that all bytes have been read. Extra bytes would belong to a version that this build does not know.
+    /// </summary>
     public readonly void End()
     {
         if (rest.Length != 0)
@@ -208,7 +217,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 }
 
 /// <summary>
-/// Bytes that no correct writer makes. If a peer sent them, its connection is closed, and nothing else happens.
-/// A codec of stored bytes turns this into its own error.
+/// The bytes are malformed, so no correct writer has made them. If a peer sent them, its connection is closed and
+/// nothing else happens. A codec for stored bytes converts this exception into its own error.
 /// </summary>
 internal sealed class WireException(string message) : IOException(message);

@@ -25,15 +25,16 @@ internal enum StallCause : byte
 }
 
 /// <summary>
-/// Work of a replica that is waiting, and the time at which that wait will have lasted too long (N7). The reader of the
-/// status compares that time with the clock, so a replica that hangs and publishes nothing more is noticed too.
+/// Describes work of a replica that is waiting, and when that wait will have lasted too long (rule N7). The reader of
+/// the status compares that deadline with the clock, so it also notices a replica that hangs and publishes no new
+/// status.
 /// </summary>
 /// <param name="Cause">What the work waits for.</param>
-/// <param name="Since">When it last made progress, in ns of the monotonic clock.</param>
-/// <param name="OverdueAt">From this time on, the replica is not ready.</param>
+/// <param name="Since">When the work last made progress, in nanoseconds of the monotonic clock.</param>
+/// <param name="OverdueAt">The time from which the replica counts as not ready.</param>
 internal sealed record WriteStall(StallCause Cause, long Since, long OverdueAt)
 {
-    /// <summary>Says what is broken, what that means for callers, and where to look.</summary>
+    /// <summary>Returns a message that says what is broken, what that means for callers, and where to look.</summary>
     /// <param name="now">The monotonic clock, in ns.</param>
     /// <param name="leader">The name of the member that takes this replica's writes.</param>
     public string Describe(long now, string leader)

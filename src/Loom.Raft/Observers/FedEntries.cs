@@ -7,8 +7,9 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// What an observer has received and not applied: batches of entries and snapshots, in their order. It hands them to
-/// the applier, and compares the hash after each work with that of the source (O2).
+/// Queues what an observer has received but not applied yet, which are batches of entries and snapshots, and hands it
+/// to the applier in order. After each unit of work it compares the observer's hash with the source's, to detect a
+/// state that has diverged (rule O2).
 /// </summary>
 internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects) : ILogTerms
 {
@@ -19,16 +20,19 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
     private long handedOver;
     private long waitingBytes;
 
-    /// <summary>The applied state.</summary>
+    /// <summary>The position and the hash of the state that has been applied.</summary>
     public OpenedState State { get; private set; }
 
-    /// <summary>In force at <see cref="State"/>. Null before the first snapshot.</summary>
+    /// <summary>The configuration in force at <see cref="State"/>, or null before the first snapshot.</summary>
     public ConfigurationAt? Members { get; private set; }
 
-    /// <summary>Any thread may look. The observer reads no further while it is high.</summary>
+    /// <summary>
+    /// The size of the queued batches, in bytes. The observer stops reading from its source while it is high. Any
+    /// thread may read it.
+    /// </summary>
     public long WaitingBytes => Volatile.Read(ref waitingBytes);
 
-    /// <summary>The snapshot that the applier was given and has not reported, or null.</summary>
+    /// <summary>The snapshot that the applier is installing, or null.</summary>
     public IStateInstallation? Installing => installing?.Installation;
 
     long ILogTerms.BaseIndex => State.Index;
@@ -43,7 +47,11 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
 
     public void Add(SnapshotCollected snapshot) => waiting.Enqueue(snapshot);
 
-    /// <exception cref="RaftException">The cluster uses a version that this build does not speak.</exception>
+    /// <summary>
+    /// Hands queued entries and snapshots to the applier, as many as it may have at once. A snapshot waits until all
+    /// earlier work is done.
+    /// </summary>
+    /// <exception cref="RaftException">The cluster uses a feature level that this build does not support.</exception>
     public void HandOver(Proposer proposer)
     {
         while (installing is null && works.Count < options.MaxApplyWorks && waiting.TryPeek(out ReplicaEvent? next))
@@ -65,7 +73,9 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
         }
     }
 
-    /// <summary>False: the state here differs from that of the source.</summary>
+    /// <summary>
+    /// Records a batch that the applier has applied. Returns false if the state now differs from that of the source.
+    /// </summary>
     public bool Applied(AppliedBatch batch)
     {
         State = new OpenedState(batch.LastIndex, batch.LastTerm, batch.ClusterTime, batch.ApplyHash, 0, 0);
@@ -80,7 +90,9 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
         return work.Hash == batch.ApplyHash;
     }
 
-    /// <summary>Returns what the applier was given.</summary>
+    /// <summary>
+    /// Records that the applier has switched to the snapshot, and returns the work item that it was given for that.
+    /// </summary>
     public InstallWork Installed(in OpenedState state)
     {
         InstallWork work = installing ?? throw new InvalidOperationException("no state was being installed");
@@ -89,7 +101,7 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
         return work;
     }
 
-    /// <summary>Nothing more is applied.</summary>
+    /// <summary>Drops all that is queued, because the observer applies nothing more.</summary>
     public void Discard()
     {
         foreach (SnapshotCollected snapshot in waiting.OfType<SnapshotCollected>())
@@ -150,6 +162,9 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
             ? Supported(new ConfigurationAt(entry.Index, ConfigurationCodec.Decode(entry.Body.Span)))
             : null;
 
-    /// <summary>The source's hash behind a work, and the last configuration in it.</summary>
+    /// <summary>
+    /// One unit of work at the applier: the source's hash after its last entry, and the last configuration among its
+    /// entries, if any.
+    /// </summary>
     private readonly record struct Work(UInt128 Hash, ConfigurationAt? Members);
 }

@@ -3,9 +3,13 @@ using Loom.Raft.Replica;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>What a source sends an observer: entries that it has applied, or none as a heartbeat.</summary>
-/// <param name="Entries">Consecutive. The first ones may be known to the observer already.</param>
-/// <param name="Hash">The source's rolling hash behind the last entry (S5). Zero without entries.</param>
+/// <summary>
+/// A message from a source to its observer, with entries that the source has applied. A batch without entries is a
+/// heartbeat.
+/// </summary>
+/// <param name="Entries">Consecutive entries. The observer may already have the first ones.</param>
+/// <param name="Hash">The source's rolling hash after the last entry (rule S5). It is zero if there are no
+/// entries.</param>
 /// <param name="Source">What the source knows of its cluster.</param>
 internal sealed record FeedBatch(IReadOnlyList<Entry> Entries, UInt128 Hash, SourceView Source) : ReplicaEvent
 {
@@ -13,17 +17,22 @@ internal sealed record FeedBatch(IReadOnlyList<Entry> Entries, UInt128 Hash, Sou
 }
 
 /// <summary>What a source knows of its cluster when it sends a batch.</summary>
-/// <param name="Term">Its term.</param>
-/// <param name="Leader">The leader that it follows or is; none during an election.</param>
-/// <param name="Applied">The last entry that it has applied.</param>
-/// <param name="LogTime">See <see cref="RaftNodeStatus.LogTime"/>.</param>
+/// <param name="Term">The source's current term.</param>
+/// <param name="Leader">The leader that the source follows or is. It is None during an election.</param>
+/// <param name="Applied">The index of the last entry that the source has applied.</param>
+/// <param name="LogTime">The source's <see cref="RaftNodeStatus.LogTime"/>.</param>
 internal readonly record struct SourceView(long Term, MemberId Leader, long Applied, long LogTime);
 
-/// <summary>The observer has a connection to this member now. None: it has lost its source.</summary>
+/// <summary>
+/// The event that the observer is now connected to this source. The id is None if the observer has lost its source.
+/// </summary>
 internal sealed record SourceChanged(MemberId Source) : ReplicaEvent;
 
-/// <summary>The observer has left its history. Its next snapshot is of another one (H3).</summary>
+/// <summary>
+/// The event that the observer has left its history, for example because the cluster was restored. Its next snapshot
+/// belongs to the new history (rule H3).
+/// </summary>
 internal sealed record HistoryLeft : ReplicaEvent;
 
-/// <summary>The source has responded to a round of reads.</summary>
+/// <summary>The event that the source has responded to the observer's request for a read index.</summary>
 internal sealed record ReadIndexReceived(ReadResponse Response) : ReplicaEvent;

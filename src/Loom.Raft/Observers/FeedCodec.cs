@@ -6,7 +6,8 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// Bodies of the frames of an observer's channel. Writes and snapshots travel in the frames that members use.
+/// Encodes and decodes the bodies of the frames between an observer and its source. Writes and snapshots use the same
+/// frames as between members.
 /// <code>
 ///  Subscribe     last entry that the observer has i64, 0 without a state │ its largest write i64 │ its position:
 ///                process u64, term i64, index i64 │ its Ancestry
@@ -18,7 +19,10 @@ namespace Loom.Raft.Observers;
 /// </summary>
 internal static class FeedCodec
 {
-    /// <summary>A source sends at least so often. Both ends know it, whatever their options say.</summary>
+    /// <summary>
+    /// The longest time between two messages of a source. It is fixed, so that both ends know it whatever their options
+    /// say.
+    /// </summary>
     public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(250);
 
     public static void Encode(WireWriter writer, Subscription request)
@@ -31,7 +35,7 @@ internal static class FeedCodec
         request.Ancestry.Encode(writer);
     }
 
-    /// <exception cref="WireException">Not a subscription.</exception>
+    /// <exception cref="WireException">The bytes are not a valid subscription.</exception>
     public static Subscription DecodeSubscription(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -47,10 +51,13 @@ internal static class FeedCodec
         EntryListCodec.Encode(writer, batch.Entries);
     }
 
-    /// <summary>The bytes of the other encoding, without a copy of the bodies.</summary>
+    /// <summary>
+    /// Returns the same bytes that <c>Encode</c> writes for a batch, as a list of parts, so that the bodies of the
+    /// entries are not copied.
+    /// </summary>
     public static List<ReadOnlyMemory<byte>> PartsOf(FeedBatch batch)
     {
-        // The writer only grows, so what it has given out keeps its bytes.
+        // This writer is never cleared, so the memory that it has handed out keeps its bytes.
         WireWriter heads = new();
         EncodeHead(heads, batch);
         heads.UInt32((uint)batch.Entries.Count);
@@ -75,7 +82,7 @@ internal static class FeedCodec
         writer.Int64(batch.Entries.Count == 0 ? 0 : batch.Entries[0].Index - 1);
     }
 
-    /// <exception cref="WireException">Not a batch.</exception>
+    /// <exception cref="WireException">The bytes are not a valid batch.</exception>
     public static FeedBatch DecodeBatch(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -91,7 +98,7 @@ internal static class FeedCodec
         writer.Bool(round.MayUseLease);
     }
 
-    /// <exception cref="WireException">Not a request.</exception>
+    /// <exception cref="WireException">The bytes are not a valid read request.</exception>
     public static ReadRound DecodeRound(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -104,7 +111,7 @@ internal static class FeedCodec
         writer.Int64(response.Index);
     }
 
-    /// <exception cref="WireException">Not a response.</exception>
+    /// <exception cref="WireException">The bytes are not a valid read response.</exception>
     public static ReadResponse DecodeResponse(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -112,14 +119,17 @@ internal static class FeedCodec
     }
 }
 
-/// <summary>What an observer asks of a source.</summary>
-/// <param name="After">The last entry that it has; 0: it needs a state.</param>
-/// <param name="LargestWrite">Bytes. A source that accepts less refuses.</param>
-/// <param name="Position">What the source's history must contain.</param>
-/// <param name="Ancestry">Of the cluster that it follows.</param>
+/// <summary>The first request of an observer to a source, in which it says what it already has.</summary>
+/// <param name="After">The index of the last entry that the observer has, or 0 if it needs a snapshot.</param>
+/// <param name="LargestWrite">The largest write that the observer accepts, in bytes. A source with a lower limit
+/// refuses the observer.</param>
+/// <param name="Position">The observer's position, which the source's history must contain.</param>
+/// <param name="Ancestry">The ancestry of the cluster that the observer follows.</param>
 internal sealed record Subscription(long After, long LargestWrite, HistoryPosition Position, Ancestry Ancestry);
 
-/// <summary>An observer asks its source for a read index, once for all its reads that wait (R1).</summary>
-/// <param name="RequestId">Comes back in the response.</param>
-/// <param name="MayUseLease">False for health checks: they must not make the source take a read lease.</param>
+/// <summary>
+/// An observer's request for a read index. One request serves all of its reads that are waiting (rule R1).
+/// </summary>
+/// <param name="RequestId">The id that the response repeats.</param>
+/// <param name="MayUseLease">False for health checks, which must not make the source take a read lease.</param>
 internal readonly record struct ReadRound(ulong RequestId, bool MayUseLease);

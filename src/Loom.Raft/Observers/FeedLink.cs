@@ -5,15 +5,18 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// A source's connection to one observer. The source keeps a cursor for it and little else. Each fault and each bound
-/// that is reached throws, and that ends this connection only (O6).
+/// A source's connection to one observer. The source keeps little more for it than a cursor, which is the index of the
+/// last entry sent. Any fault or exceeded limit throws, and that closes only this connection (rule O6).
 /// </summary>
 internal sealed class FeedLink(FeedSource source, PolledConnection connection, PeerHello observer) : IDisposable
 {
-    /// <summary>Of one turn. An observer that sends without a pause must not keep the others waiting.</summary>
+    /// <summary>
+    /// The maximum number of frames that are read in one turn, so that an observer that sends without a pause does not
+    /// delay the others.
+    /// </summary>
     private const int MostFrames = 16;
 
-    // No entry is sent: the observer waits for its snapshot, or is not fed yet.
+    // The cursor while no entries are sent, because the observer waits for its snapshot or is not fed yet.
     private const long NoCursor = long.MaxValue;
 
     private readonly FeedRequests requests = new(source, observer.From, observer.Name);
@@ -39,13 +42,18 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
     public PolledConnection Connection => connection;
 
-    /// <summary>The observer waits for its snapshot, or receives it.</summary>
+    /// <summary>True while the observer waits for its snapshot, or receives it.</summary>
     public bool IsCopying => snapshot is not null;
 
-    /// <summary>The source reads from the socket now.</summary>
+    /// <summary>
+    /// True if the source reads from this socket now. It does not while the observer's last writes wait in the member's
+    /// inbox.
+    /// </summary>
     public bool Receives => !requests.IsRelaying;
 
-    /// <summary>When this link has work without news from its socket or the member, in ns.</summary>
+    /// <summary>
+    /// Returns when this link next has work even if no news comes from its socket or from the member, in nanoseconds.
+    /// </summary>
     public long DueAt(long nextRound) =>
         (Receives && connection.IsReadable) || (connection.IsIdle && IsUrgent) ? long.MinValue
         : !connection.IsIdle ? long.MaxValue
@@ -76,8 +84,12 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         }
     }
 
-    /// <param name="now">In ns.</param>
-    /// <param name="isRound">New entries go to all observers, also to those that do not wait for them.</param>
+    /// <summary>
+    /// Sends the responses, entries and snapshot chunks that are due, as far as the socket takes them.
+    /// </summary>
+    /// <param name="now">The monotonic clock, in nanoseconds.</param>
+    /// <param name="isRound">True if new entries go to all observers now, and not only to those whose callers wait for
+    /// them.</param>
     public void Send(long now, bool isRound)
     {
         if (connection.IsIdle && stage == Stage.Fed)
@@ -94,7 +106,10 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         connection.Flush(source.Scratch);
     }
 
-    /// <summary>Once in each heartbeat interval.</summary>
+    /// <summary>
+    /// Schedules a heartbeat, and throws if the observer is silent or too slow. It is called once in each heartbeat
+    /// interval.
+    /// </summary>
     public void Tick(long now)
     {
         snapshot?.CheckAge(now);
@@ -122,7 +137,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         Subscription request = FeedCodec.DecodeSubscription(body);
         if (request.LargestWrite > source.Options.MaxProposalBytes)
         {
-            // A write that no source takes would be sent again for ever, and would block its session.
+            // A write that no source accepts would be retried forever, and would block its session.
             Refuse(
                 $"the observer accepts larger writes than this member. Set its MaxProposalBytes to {source.Options.MaxProposalBytes}"
             );
@@ -133,7 +148,10 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         source.Confirm(this, () => Begin(request));
     }
 
-    /// <summary>The first message is a heartbeat. It tells the observer that this source is current (O1).</summary>
+    /// <summary>
+    /// Starts to feed the observer. The first message is a heartbeat, which tells the observer that this source is up
+    /// to date (rule O1).
+    /// </summary>
     private void Begin(Subscription request)
     {
         if (stage != Stage.Confirming || !Continues(request))
@@ -151,8 +169,8 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     }
 
     /// <summary>
-    /// False: the observer is of another history, and has been told. This member has passed a barrier, so it has all
-    /// that any source of its own history can have sent (H1).
+    /// Returns whether the observer belongs to this member's history. If not, it tells the observer so. This member has
+    /// just passed a read barrier, so it has every entry that any source of the same history can have sent (rule H1).
     /// </summary>
     private bool Continues(Subscription request)
     {

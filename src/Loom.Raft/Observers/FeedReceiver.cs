@@ -7,14 +7,18 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// Turns what an observer's sources send into events of its loop, without a gap: entries, and a snapshot before the
-/// entries that follow it. Only the receiving thread is in here.
+/// Turns the frames from an observer's sources into events for the observer's loop. The events have no gaps: entries
+/// are consecutive, and a snapshot comes before the entries that follow it. Only the receiving thread calls it, except
+/// where a comment says otherwise.
 /// </summary>
-/// <param name="machine">Collects a snapshot.</param>
-/// <param name="post">Gets each event. It may wait.</param>
+/// <param name="machine">The state machine, which builds the new state from a snapshot.</param>
+/// <param name="post">Delivers each event to the loop. It may block.</param>
 internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<ReplicaEvent> post)
 {
-    /// <summary>Of the entries that come beside a snapshot. With more, the observer begins again.</summary>
+    /// <summary>
+    /// The maximum size of the entries that are held back while a snapshot is still arriving. Beyond it, the observer
+    /// starts over.
+    /// </summary>
     private const long MostHeldBytes = 256 << 20;
 
     private readonly List<FeedBatch> held = [];
@@ -24,26 +28,41 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private volatile bool awaitsSwitch;
     private volatile Lineage lineage = Lineage.Empty;
 
-    /// <summary>Of what was received, or of the history that is to replace it. Any thread may look.</summary>
+    /// <summary>
+    /// The lineage of what was received, or of the history that is going to replace it. Any thread may read it.
+    /// </summary>
     public Lineage Lineage => lineage;
 
-    /// <summary>The last entry that the loop was given, in a batch or a snapshot. 0: none.</summary>
+    /// <summary>
+    /// The index of the last entry that the loop was given, in a batch or a snapshot, or 0 if there is none.
+    /// </summary>
     public long Received { get; private set; }
 
-    /// <summary>Any thread may look. Null: no snapshot is on its way in.</summary>
+    /// <summary>
+    /// The progress of the snapshot that is arriving, or null if there is none. Any thread may read it.
+    /// </summary>
     public SnapshotProgress? Progress => progress;
 
-    /// <summary>The machine collects one snapshot at a time, and a new source may offer one. So no dial may begin now (O1).</summary>
+    /// <summary>
+    /// True until the applier has switched to the last snapshot. The observer must not dial meanwhile, because a new
+    /// source may offer another snapshot, and the state machine can receive only one at a time (rule O1).
+    /// </summary>
     public bool AwaitsSwitch => awaitsSwitch;
 
-    /// <summary>The applier has switched to the last snapshot, and has disposed of its installation. Any thread.</summary>
+    /// <summary>
+    /// Records that the applier has switched to the last snapshot, and has disposed of its installation. Any thread may
+    /// call it.
+    /// </summary>
     public void Switched() => awaitsSwitch = false;
 
-    /// <summary>What was received counts no more. The next source must be of this history, and sends a state.</summary>
+    /// <summary>
+    /// Forgets what was received, and moves to the history <paramref name="next"/>. The next source must belong to that
+    /// history, and will send a snapshot.
+    /// </summary>
     public void Restart(Lineage next) => (Received, lineage) = (0, next);
 
-    /// <summary>Ends only with an exception.</summary>
-    /// <exception cref="InstallationException">The snapshot is damaged, or has no space here.</exception>
+    /// <summary>Receives from the source until the connection fails. It ends only with an exception.</summary>
+    /// <exception cref="InstallationException">A snapshot is damaged, or there is no space for it.</exception>
     public void ReceiveAll(SourceConnection connection, ulong clusterId, SourceClock clock, SourceTimeout timeout)
     {
         timeout.Begin();
@@ -52,7 +71,7 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
             Take(connection.FirstHeartbeat!);
             while (true)
             {
-                // A snapshot would begin again at the next source, so it gets all the time.
+                // A snapshot would start over at the next source, so it gets the longest timeout.
                 long waitsSince = clock.Now;
                 (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(
                     inbound is null && Received > 0 ? timeout.Current : timeout.Longest
@@ -74,14 +93,17 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
         }
     }
 
-    /// <summary>Drops the snapshot that the connection had not finished.</summary>
+    /// <summary>Drops an unfinished snapshot, because its connection has ended.</summary>
     public void Disconnected()
     {
         inbound?.Discard();
         Forget();
     }
 
-    /// <summary>One step of <see cref="ReceiveAll"/>. The simulator has no socket, and calls it for each frame.</summary>
+    /// <summary>
+    /// Handles one frame from the source. <see cref="ReceiveAll"/> calls it, and so does the simulator, which has no
+    /// sockets.
+    /// </summary>
     public void Take(FrameKind kind, ReadOnlyMemory<byte> body, MemberId source, ulong clusterId)
     {
         switch (kind)

@@ -6,7 +6,10 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>The writes and reads of one observer that its source works on, and their responses (O3, O4).</summary>
+/// <summary>
+/// Handles the writes, reads and pings that one observer sends to its source, and collects the responses (rules O3 and
+/// O4).
+/// </summary>
 internal sealed class FeedRequests(FeedSource source, MemberId observer, string name)
 {
     private const int MostReads = 64;
@@ -17,18 +20,24 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
     private int reads;
     private long? echo;
 
-    /// <summary>One message of an observer at a time waits in the member's inbox. The next one stays in the socket.</summary>
+    /// <summary>
+    /// True while a message with this observer's writes waits in the member's inbox. Only one waits at a time, and the
+    /// next stays in the socket.
+    /// </summary>
     public bool IsRelaying { get; private set; }
 
-    /// <summary>A caller of the observer waits for this entry, so it is sent without a pause.</summary>
+    /// <summary>
+    /// The highest index for which a caller of the observer is waiting. Entries up to it are sent at once.
+    /// </summary>
     public long Awaited { get; private set; }
 
-    /// <summary>What the observer's last ping said. Null: none has come.</summary>
+    /// <summary>What the observer's last ping said about its clocks, or null if no ping has come.</summary>
     public ObserverClock? Clock { get; private set; }
 
     public bool HasResponses => receipts.Count + responses.Count > 0 || echo is not null;
 
-    /// <exception cref="WireException">No observer sends this.</exception>
+    /// <summary>Handles one frame from the observer.</summary>
+    /// <exception cref="WireException">No correct observer sends this frame.</exception>
     public void Take(FrameKind kind, ReadOnlySpan<byte> body)
     {
         switch (kind)
@@ -55,7 +64,7 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
 
     public void SendResponses(PolledConnection connection)
     {
-        // It goes first, so an observer knows the date when its first read has passed.
+        // The pong goes first, so that an observer knows the agreed date by the time its first read completes.
         if (echo is { } stamp && source.Dates is { } dates)
         {
             Pong pong = dates.Respond(stamp, source.Now()) with { LacksData = source.Options.LacksData() };
@@ -93,7 +102,7 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
 
     private void Respond(ProposalResponse receipt)
     {
-        // One that is dropped is silence: the observer sends the write again.
+        // It is safe to drop a receipt. The observer gets no response, and retries the write.
         if (receipts.Count < MostReceipts)
         {
             receipts.Add(receipt);

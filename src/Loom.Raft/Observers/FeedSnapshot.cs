@@ -4,12 +4,12 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// Sends an observer the source's state. The entries behind that state travel between its chunks, so a long transfer
-/// does not outlast the tail.
+/// Sends a snapshot of the source's state to one observer. The entries after that state are sent between its chunks, so
+/// that they do not drop out of the <see cref="FeedTail"/> during a long transfer.
 /// </summary>
-/// <param name="source">Has the captures and the pace.</param>
-/// <param name="connection">To the observer.</param>
-/// <param name="after">The last entry that the observer has.</param>
+/// <param name="source">The source, which has the captured states and the rate limit.</param>
+/// <param name="connection">The connection to the observer.</param>
+/// <param name="after">The index of the last entry that the observer has.</param>
 internal sealed class FeedSnapshot(FeedSource source, PolledConnection connection, long after) : IDisposable
 {
     private static readonly SourceLimits Limits = new();
@@ -18,13 +18,17 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
     private SharedCapture? shared;
     private TransferPosition at = TransferPosition.Start;
 
-    /// <summary>Of the state, once it is offered. The entries behind it may follow from then on.</summary>
+    /// <summary>
+    /// The index of the snapshot, or null until it has been offered. From then on, the entries after it may be sent.
+    /// </summary>
     public long? Index => shared?.Index;
 
-    /// <summary>When the next chunk may go, in ns.</summary>
+    /// <summary>When the next chunk may be sent, in nanoseconds.</summary>
     public long DueAt { get; private set; } = long.MaxValue;
 
-    /// <summary>Queues the next message, if one is due. True: that was the last one.</summary>
+    /// <summary>
+    /// Queues the next message of the snapshot, if one is due. Returns true if that was the last one.
+    /// </summary>
     public bool Advance(long now)
     {
         if (shared is null)
@@ -53,7 +57,8 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
         return false;
     }
 
-    /// <exception cref="IOException">The transfer has taken too long.</exception>
+    /// <summary>Checks that neither the capture nor the transfer has exceeded its time limit.</summary>
+    /// <exception cref="IOException">The capture or the transfer has taken too long.</exception>
     public void CheckAge(long now)
     {
         if (shared is null ? now - askedAt > Limits.CaptureTime : now - shared.Since > Limits.Age)

@@ -7,18 +7,29 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// A member as the source of all its observers. One thread is in here, and no call waits (O6).
-/// It feeds only while the member is current, so an observer needs no more than silence to know a bad source (O1).
+/// Feeds all observers of one member: it sends them the entries that the member has applied, and relays their writes
+/// and reads.
 /// </summary>
+/// <remarks>
+/// <para>One thread serves all observers, and no call blocks, so a slow observer delays neither the others nor the
+/// member (rule O6).</para>
+/// <para>The source feeds only while it can confirm that the member is up to date, and otherwise closes its
+/// connections. So an observer needs no other sign than silence to recognize a bad source (rule O1).</para>
+/// </remarks>
 internal sealed class FeedSource
 {
     private const long BatchBytes = 256 << 10;
 
-    /// <summary>Rounds for all observers get a fifth of a core. Entries that come meanwhile travel together.</summary>
+    /// <summary>
+    /// Rounds of sending to all observers may take one part in this many of the thread's time, which is a fifth of a
+    /// core. Entries that arrive between two rounds are sent together.
+    /// </summary>
     private const int PauseFactor = 5;
     private const long LongestPause = 20_000_000;
 
-    /// <summary>A shorter debt causes no pause, so a few observers get each entry at once.</summary>
+    /// <summary>
+    /// Pauses below this many nanoseconds are skipped, so that with few observers each entry is sent at once.
+    /// </summary>
     private const long ShortestPause = 1_000_000;
 
     private readonly ILogger log;
@@ -57,20 +68,27 @@ internal sealed class FeedSource
 
     public Func<long> Now { get; }
 
-    /// <summary>Responds to pings. Null in the simulator, which has no dates.</summary>
+    /// <summary>
+    /// Provides the dates for the responses to pings. It is null in the simulator, which has no dates.
+    /// </summary>
     public MemberDates? Dates { get; init; }
 
-    /// <summary>What the observers said of their clocks, as of the last heartbeat. Any thread may look.</summary>
+    /// <summary>
+    /// What the observers have reported about their clocks, as of the last heartbeat. Any thread may read it.
+    /// </summary>
     public IReadOnlyList<ObserverClock> Clocks => clocks;
 
     public SharedCaptures Captures { get; }
 
     public ObserverVisits Visits { get; }
 
-    /// <summary>Of its own, so that observers do not delay the snapshot of a member.</summary>
+    /// <summary>
+    /// The rate limit for snapshots to observers. It is separate, so that observers do not delay a snapshot for a
+    /// member.
+    /// </summary>
     public SnapshotPace Pace { get; }
 
-    /// <summary>For use within one call.</summary>
+    /// <summary>A shared buffer for encoding. Its content is valid only within one call.</summary>
     public WireWriter Scratch { get; } = new();
 
     public IReadOnlyList<FeedLink> Links => links;
@@ -79,12 +97,15 @@ internal sealed class FeedSource
 
     public void Add(PolledConnection connection, PeerHello observer) => links.Add(new(this, connection, observer));
 
-    /// <summary>Does all that is due, and tells the poller what to wait for. Returns when to come again, in ns.</summary>
+    /// <summary>
+    /// Does all work that is due, and tells the poller which sockets to wait for. Returns when it must be called again,
+    /// in nanoseconds.
+    /// </summary>
     public long Turn(SocketPoller poller)
     {
         long now = Now();
 
-        // The observers repeat their writes when they hear of a new leader.
+        // Send a heartbeat at once for a new leader, because the observers retry their writes when they hear of one.
         if (now >= tickAt || (Member.Status is { Leader.IsNone: false } status && status.Term != toldTerm))
         {
             Tick(now);
@@ -103,7 +124,10 @@ internal sealed class FeedSource
         return dueAt;
     }
 
-    /// <summary>Calls back once the member has applied all that was committed before, or hangs up.</summary>
+    /// <summary>
+    /// Calls <paramref name="confirmed"/> once the member has applied all that was committed before this call. If the
+    /// member cannot confirm that, the link is closed.
+    /// </summary>
     public void Confirm(FeedLink link, Action confirmed) => Member.ReadIndex(mayUseLease: false, index =>
         {
             if (IsCurrent(index))
@@ -116,8 +140,11 @@ internal sealed class FeedSource
             }
         });
 
-    /// <summary>The entries behind a cursor, or a heartbeat. Observers at the same cursor share the bytes.</summary>
-    /// <exception cref="IOException">The tail has dropped them.</exception>
+    /// <summary>
+    /// Returns the encoded batch of the entries after a cursor, or a heartbeat if there are none, and the new cursor.
+    /// Observers at the same cursor share the bytes.
+    /// </summary>
+    /// <exception cref="IOException">The tail no longer has these entries.</exception>
     public (long Cursor, IReadOnlyList<ReadOnlyMemory<byte>> Parts) BatchAfter(long cursor)
     {
         if (shared?.After != cursor)
@@ -180,7 +207,8 @@ internal sealed class FeedSource
         Captures.Sweep();
         CheckCurrent(now);
 
-        // Their callers wait, and another member may have a leader. A copy has no callers, and would begin again.
+        // The observers' callers are waiting, and another member may have a leader. An observer that is receiving a
+        // snapshot stays, because it has no callers and would have to start over.
         if (Member.Status.IsCutOff)
         {
             ForEach(now, static (link, _) =>
@@ -188,7 +216,7 @@ internal sealed class FeedSource
             );
         }
 
-        // This member applies nothing while its disk hangs, so its observers would only grow stale.
+        // This member applies nothing while its disk hangs, so its observers would only fall behind.
         if (Member.Status.Wait is { Cause: StallCause.Disk } flush && now >= flush.OverdueAt)
         {
             ForEach(now, static (link, _) =>
@@ -196,7 +224,7 @@ internal sealed class FeedSource
             );
         }
 
-        // A member that was removed keeps its certificate, and must not go on as an observer (O5).
+        // A removed member keeps its certificate, but must not continue as an observer (rule O5).
         if (Member.Configuration is var members && !ReferenceEquals(members, admittedBy))
         {
             admittedBy = members;
@@ -206,7 +234,10 @@ internal sealed class FeedSource
         }
     }
 
-    /// <summary>One barrier covers a lost quorum, a loop that hangs and a disk that hangs.</summary>
+    /// <summary>
+    /// Runs a read barrier once in each election timeout, and closes all links if it fails or takes three of them. This
+    /// one check detects a lost quorum, a hanging consensus loop and a hanging disk.
+    /// </summary>
     private void CheckCurrent(long now)
     {
         if (now - checkingSince > 3 * ElectionTimeout)
@@ -255,7 +286,7 @@ internal sealed class FeedSource
     {
         if (links.Remove(link))
         {
-            // Without a link there is no next heartbeat.
+            // Without links there is no next heartbeat that would refresh the clocks.
             clocks = links.Count == 0 ? [] : clocks;
             link.Dispose();
             log.LogDebug(

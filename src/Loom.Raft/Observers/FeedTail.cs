@@ -1,15 +1,19 @@
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// The entries that a member has applied last, for its observers (O1). An observer that needs an older one gets a
-/// snapshot, so no observer pins the log or makes the member read its disk. Safe from any thread.
+/// Keeps a member's most recently applied entries in memory, to send them to its observers (rule O1). An observer that
+/// needs an older entry gets a snapshot, so no observer holds back the truncation of the log or makes the member read
+/// its disk. It is thread-safe.
 /// </summary>
 internal sealed class FeedTail
 {
-    /// <summary>Enough for an observer whose source has just died. Every member keeps so much.</summary>
+    /// <summary>
+    /// The size of the tail while a member has no observers, in bytes. It is enough for an observer whose source has
+    /// just died.
+    /// </summary>
     public const long IdleBytes = 4 << 20;
 
-    /// <summary>What a member keeps while it feeds an observer.</summary>
+    /// <summary>The size of the tail while a member feeds an observer, in bytes.</summary>
     public const long FeedingBytes = 64 << 20;
 
     private const int BytesOfEntry = 96;
@@ -17,7 +21,8 @@ internal sealed class FeedTail
     private readonly Lock gate = new();
     private readonly List<Kept> batches = [];
 
-    // The batches before it are dropped. The list is shifted only now and then.
+    // The position of the oldest batch that is kept. The list is shifted only now and then, so dropped batches leave
+    // empty slots before it.
     private int first;
     private long bytes;
     private long baseIndex;
@@ -27,7 +32,7 @@ internal sealed class FeedTail
 
     public long LastIndex => Volatile.Read(ref lastIndex);
 
-    /// <summary>About what the entries take in memory.</summary>
+    /// <summary>Returns roughly how many bytes of memory the entries take.</summary>
     public static long SizeOf(IReadOnlyList<Entry> entries)
     {
         long size = 0;
@@ -39,10 +44,13 @@ internal sealed class FeedTail
         return size;
     }
 
-    /// <summary>All entries behind this index are here, or are still to come.</summary>
+    /// <summary>Returns whether all entries after this index are in the tail, or are still to come.</summary>
     public bool Continues(long index) => index >= Volatile.Read(ref baseIndex);
 
-    /// <summary>The member's state stands at this index, and it has not applied the entries before it.</summary>
+    /// <summary>
+    /// Empties the tail, because the member's state now stands at this index without having applied the entries before
+    /// it, as after a snapshot.
+    /// </summary>
     public void Restart(long index)
     {
         lock (gate)
@@ -52,7 +60,10 @@ internal sealed class FeedTail
         }
     }
 
-    /// <summary>The newest batch stays, however large it is.</summary>
+    /// <summary>
+    /// Adds a batch of applied entries with the hash after it, and drops the oldest batches that exceed the size limit.
+    /// The newest batch always stays, however large it is.
+    /// </summary>
     public void Add(IReadOnlyList<Entry> applied, UInt128 hash)
     {
         Kept batch = new(applied, applied[^1].Index, hash, SizeOf(applied));
@@ -74,7 +85,10 @@ internal sealed class FeedTail
         }
     }
 
-    /// <summary>Whole batches behind an index: at least one if there is any. Null: they have been dropped.</summary>
+    /// <summary>
+    /// Returns the entries after an index, or null if they have been dropped. It takes whole batches up to
+    /// <paramref name="mostBytes"/>, but at least one if there is any.
+    /// </summary>
     public FeedBatch? After(long index, long mostBytes, SourceView view)
     {
         List<Entry> entries = [];

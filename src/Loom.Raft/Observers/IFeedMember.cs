@@ -6,29 +6,35 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// What the feed of observers needs of its member. No call waits. Each callback comes later, on the feed's thread, and
-/// at most once. A member that hangs or has stopped does not call back.
+/// What a <see cref="FeedSource"/> needs from its member. No call blocks. Each callback comes later, on the feed's
+/// thread, and at most once. A member that hangs or has stopped does not call back.
 /// </summary>
 internal interface IFeedMember
 {
-    /// <summary>Without what the connections know, so it costs nothing.</summary>
+    /// <summary>The member's status, without the details of its connections, so that it is cheap to read.</summary>
     RaftNodeStatus Status { get; }
 
     Configuration Configuration { get; }
 
     Lineage Lineage { get; }
 
-    /// <summary>Replication has work now, so snapshots give way.</summary>
+    /// <summary>True if replication has work now, so that snapshots should slow down.</summary>
     bool IsBusy { get; }
 
-    /// <summary>Why this caller may not observe, by the members as they are now. Null: it may.</summary>
+    /// <summary>Returns why this caller may not observe under the current configuration, or null if it may.</summary>
     string? RefusalOf(PeerHello observer, PolledConnection connection);
 
-    /// <summary>A linearizable barrier. It reports the read index once this member has applied it, or -1.</summary>
+    /// <summary>
+    /// Runs a linearizable read barrier. It calls <paramref name="done"/> with the read index once this member has
+    /// applied that index, or with -1 if the barrier fails.
+    /// </summary>
     void ReadIndex(bool mayUseLease, Action<long> done);
 
     void Relay(RelayRequested request, long bytes);
 
-    /// <summary>Reports null if the member gives no state now.</summary>
+    /// <summary>
+    /// Captures the member's state. It calls <paramref name="done"/> with the capture, or with null if the member
+    /// cannot provide one now.
+    /// </summary>
     void Capture(Action<CapturedSnapshot?> done);
 }

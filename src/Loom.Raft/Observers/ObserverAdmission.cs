@@ -4,20 +4,25 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>Who may observe a cluster (O5). An observer sees all data and may write all keys, as a member does.</summary>
+/// <summary>
+/// Decides which callers may become observers of a cluster. An observer sees all data and may write all keys, so it
+/// must prove itself as a member does (rule O5).
+/// </summary>
 internal static class ObserverAdmission
 {
     /// <summary>
-    /// An observer has no address. The CA alone is not enough, because it may also sign the certificates of clients.
+    /// The host name that marks a certificate as an observer's. An observer has no address of its own to check, and the
+    /// CA alone is not enough, because it may also sign the certificates of clients.
     /// </summary>
     public const string HostName = "loom-observer";
 
-    /// <summary>Null: the caller may observe.</summary>
-    /// <param name="theirs">What the caller says.</param>
-    /// <param name="certificate">What it has shown; null: the port asks for none.</param>
-    /// <param name="tokenHash">Of the cluster.</param>
-    /// <param name="lineage">Of the cluster. An observer may have the token of an earlier one (H2).</param>
-    /// <param name="members">In force.</param>
+    /// <summary>Returns why the caller may not observe this cluster, or null if it may.</summary>
+    /// <param name="theirs">The caller's hello.</param>
+    /// <param name="certificate">The caller's certificate, or null if the port asks for none.</param>
+    /// <param name="tokenHash">The hash of this cluster's token.</param>
+    /// <param name="lineage">This cluster's lineage. An observer may have the token of an earlier cluster in it (rule
+    /// H2).</param>
+    /// <param name="members">The configuration in force.</param>
     public static (HelloVerdict Verdict, string Reason)? Refusal(
         PeerHello theirs,
         X509Certificate2? certificate,
@@ -46,7 +51,10 @@ internal static class ObserverAdmission
             )
         : null;
 
-    /// <summary>A wildcard does not count for the name of observers: the operator must have meant it.</summary>
+    /// <summary>
+    /// Returns whether the certificate names <see cref="HostName"/>, or is valid for the host of a member. A wildcard
+    /// does not count for that name, because the operator must have chosen it on purpose.
+    /// </summary>
     private static bool IsOfCluster(X509Certificate2 certificate, Configuration members) =>
         certificate.MatchesHostname(HostName, allowWildcards: false, allowCommonName: false)
         || members

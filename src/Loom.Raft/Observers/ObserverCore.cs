@@ -7,9 +7,14 @@ using Loom.Raft.Snapshots;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// An observer without threads, tasks or sockets (T2): a replica that has no log and no vote. It applies what its source
-/// sends. Its writes and reads are those of a member, with the source in the place of the leader (O3, O4).
+/// The logic of an observer, which is a replica without a log and without a vote. It applies the entries that one
+/// member, its source, sends to it.
 /// </summary>
+/// <remarks>
+/// Its writes and reads work as a member's do, with the source in the place of the leader (rules O3 and O4). It has no
+/// threads, tasks or sockets. A driver passes events to <see cref="Step"/> and carries out the returned effects, so
+/// that the simulator can run the same code (rule T2).
+/// </remarks>
 internal sealed class ObserverCore
 {
     private const int TimeoutsWithoutSource = 3;
@@ -45,25 +50,34 @@ internal sealed class ObserverCore
 
     public FedEntries Fed { get; }
 
-    /// <summary>The member that feeds this observer, or none.</summary>
+    /// <summary>The member that feeds this observer, or None.</summary>
     public MemberId Source { get; private set; }
 
-    /// <summary>The round of reads that the last step asks of the source, or 0.</summary>
+    /// <summary>
+    /// The id of the request for a read index that the driver must send to the source after the last step, or 0 if
+    /// there is none.
+    /// </summary>
     public ulong Round { get; private set; }
 
-    /// <summary>The state differed from the source's at this index, and must serve no read. 0: it has not.</summary>
+    /// <summary>
+    /// The index at which this observer's state was found to differ from the source's, or 0 if it was not. A state that
+    /// differs must serve no reads.
+    /// </summary>
     public long DivergedAt { get; private set; }
 
     /// <inheritdoc cref="Proposer.Unsettled"/>
     public long Unsettled => proposer.Unsettled;
 
-    /// <summary>The wait of this observer's writes, or null if none waits (N7).</summary>
+    /// <summary>What this observer's pending writes are waiting for, or null if none is pending (rule N7).</summary>
     public WriteStall? Wait => writes.Stall(lastCause);
 
     private long NoQuorumAt =>
         Source.IsNone ? lostAt + (TimeoutsWithoutSource * options.ElectionTimeout) : long.MaxValue;
 
-    /// <summary>Another source would have responded by then, so callers should try another server.</summary>
+    /// <summary>
+    /// When an observer without a source counts as cut off. Another source would have responded by then, so callers
+    /// should try another server.
+    /// </summary>
     private long CutOffAt => Source.IsNone ? lostAt + options.ElectionTimeout : long.MaxValue;
 
     private RaftErrorCode Refusal =>
@@ -100,14 +114,17 @@ internal sealed class ObserverCore
             ApplyPause = applyPause,
         };
 
-    /// <summary>Takes events in order and returns what to do about them; valid until the next call.</summary>
+    /// <summary>
+    /// Handles the events in order, and returns what the driver must do. The result is valid until the next call.
+    /// </summary>
     public ReplicaEffects Step(long now, ReadOnlySpan<ReplicaEvent> events)
     {
         effects.Clear();
         Round = 0;
         foreach (ReplicaEvent one in events)
         {
-            // Each event is taken, also behind a failure: callers and snapshots must get their end.
+            // Handle each event even after a failure, because callers must get a result, and snapshots must be
+            // released.
             try
             {
                 Take(now, one);
@@ -231,8 +248,9 @@ internal sealed class ObserverCore
     }
 
     /// <summary>
-    /// H3. The old session may be open in the next history too, so no write of it is sent again. Calls are refused until
-    /// the next state is in force: its indexes may be lower.
+    /// Fails all pending calls and starts over with a new session, because the cluster has moved to another history
+    /// (rule H3). The old session may exist in the new history too, so none of its writes is retried. New calls are
+    /// refused until the next state is in force, because its indexes may be lower.
     /// </summary>
     private void LeaveHistory()
     {
@@ -354,7 +372,10 @@ internal sealed class ObserverCore
         : write.Index > view.Applied ? StallCause.Quorum
         : StallCause.Apply;
 
-    /// <summary>The applier has reported all earlier works, so the configuration here is that of the state.</summary>
+    /// <summary>
+    /// Adds a manifest to a captured state, or returns null if the capture cannot be used. The applier has reported all
+    /// earlier work, so the configuration known here is that of the state.
+    /// </summary>
     private CapturedSnapshot? Describe(IStateSnapshot? state)
     {
         if (state is null || effects.Failure is not null || Fed.Members is not { } members)

@@ -6,12 +6,14 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// Tells a member's operator of observers that come from another history. Only they show that a cluster is the wrong
-/// one, or has lost writes. The feed's thread writes, and any thread reads.
+/// Records observers that come from another history, and reports them to the operator in the log and the status. Only
+/// such observers reveal that this cluster is the wrong one, or has lost writes. The feed's thread writes to it, and
+/// any thread may read it.
 /// </summary>
 internal sealed class ObserverVisits(Func<long> now, ILogger log)
 {
-    // A refused observer dials again within a second, unless other addresses hold it up.
+    // How long a visit is remembered, in nanoseconds. A refused observer dials again within a second, unless other
+    // addresses delay it.
     private const long Memory = 15_000_000_000;
 
     private const int MostNewer = 10;
@@ -40,7 +42,10 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
         }
     }
 
-    /// <summary>Each ping names the backup that its observer has kept. Empty: there is none, or none any more.</summary>
+    /// <summary>
+    /// Records the backup file that an observer's ping names, in which it keeps entries that this cluster has lost. An
+    /// empty name means that it has no such file, or no longer has it.
+    /// </summary>
     public void Keeps(MemberId id, string name, string file) => Note(id, file.Length > 0 ? new(name, file) : null);
 
     public void IsNewer(MemberId id, string name, in HistoryPosition observer, ulong own)

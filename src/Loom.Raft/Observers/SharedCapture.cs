@@ -2,7 +2,10 @@ using Loom.Raft.Snapshots;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>One capture with several readers. It keeps its first chunks, so that it reads them only once.</summary>
+/// <summary>
+/// One captured state that several observers download. It caches its first chunks, so that those are read from the
+/// state only once.
+/// </summary>
 internal sealed class SharedCapture(CapturedSnapshot captured, long since) : IDisposable
 {
     private const long KeptBytes = 64 << 20;
@@ -23,7 +26,9 @@ internal sealed class SharedCapture(CapturedSnapshot captured, long since) : IDi
     public SnapshotOffer Offer() =>
         offer ??= new SnapshotOffer(captured.State.EstimatedBytes, SnapshotManifestCodec.Encode(captured.Manifest));
 
-    /// <summary>The chunk behind a position, and the position behind that chunk. Null: the end.</summary>
+    /// <summary>
+    /// Returns the chunk after a position together with the position after that chunk, or null at the end of the state.
+    /// </summary>
     public (StateChunk Chunk, TransferPosition Next)? Read(TransferPosition after)
     {
         if (after.Chunks < kept.Count)
@@ -36,7 +41,7 @@ internal sealed class SharedCapture(CapturedSnapshot captured, long since) : IDi
             return null;
         }
 
-        // The state may use its buffers again for the next reader.
+        // Copy the chunk, because the state may reuse its buffers for the next reader.
         StateChunk chunk = new(read.Cursor.ToArray(), read.Bytes.ToArray());
         TransferPosition next = after.After(chunk);
         if (after.Chunks == kept.Count && keptBytes < KeptBytes)

@@ -4,14 +4,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>The captures of a source, each shared by all observers that start at about the same time (O6).</summary>
-/// <param name="tail">A capture takes new readers only while the entries behind it are there.</param>
-/// <param name="member">Captures the state.</param>
-/// <param name="now">The clock, in ns.</param>
-/// <param name="log">Gets a line for each capture.</param>
+/// <summary>
+/// Manages the captured states of a source. Observers that start at about the same time share one capture (rule O6).
+/// </summary>
+/// <param name="tail">The recent entries. A capture takes new readers only while the entries after it are still
+/// there.</param>
+/// <param name="member">The member whose state is captured.</param>
+/// <param name="now">Returns the monotonic clock, in nanoseconds.</param>
+/// <param name="log">The logger, which gets a line for each capture.</param>
 internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<long> now, ILogger log)
 {
-    // A capture keeps history that compaction would free.
+    // The number of captures is limited, because each keeps history that compaction would otherwise free.
     private const int Most = 2;
     private const long JoinTime = 30_000_000_000;
     private const long IdleTime = 5_000_000_000;
@@ -23,7 +26,11 @@ internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<lon
 
     public bool IsEmpty => held.Count == 0 && !isCapturing;
 
-    /// <summary>A capture behind the index; the caller owes a <see cref="Leave"/>. Null: none yet, so it asks again.</summary>
+    /// <summary>
+    /// Returns a capture that is newer than the index <paramref name="after"/>, for which the caller must later call
+    /// <see cref="Leave"/>. If there is none yet, it starts one when the limits allow that and returns null, and the
+    /// caller must ask again.
+    /// </summary>
     public SharedCapture? Join(long after)
     {
         if (held.FindLast(one => one.Index > after && TakesReaders(one)) is { } found)
@@ -45,7 +52,7 @@ internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<lon
     public void Leave(SharedCapture shared) => (shared.Readers, shared.UsedAt) = (shared.Readers - 1, now());
 
     /// <summary>Frees the captures that have no reader and will get none.</summary>
-    /// <param name="closes">No capture takes a reader any more.</param>
+    /// <param name="closes">True if the source is closing, so that no capture gets another reader.</param>
     public void Sweep(bool closes = false)
     {
         while (

@@ -6,11 +6,12 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// An observer takes the agreed date from the pongs of its source (T6), and compares the two clocks. Its pings carry the
-/// result back, for the doctor. Safe from any thread.
+/// Keeps an observer's time in step with its source. It takes the agreed date from the source's pongs (rule T6), and
+/// compares the two monotonic clocks. The observer's pings carry the result back, for <c>loom doctor</c>. It is
+/// thread-safe.
 /// <code>
 ///  Ping  clock i64 │ date ahead, ticks i64 │ faster, ppm i64 │ its error, ppm i64; -1: not measured │ pause, ns i64 │ its age, ns i64
-///        and, from the connection, text: the backup that the observer has kept (H3)
+///        then, added by the connection: the backup that the observer has kept, text (rule H3) │ erased revision i64
 /// </code>
 /// </summary>
 internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
@@ -29,7 +30,11 @@ internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
         private set => Volatile.Write(ref field, value);
     }
 
-    /// <exception cref="WireException">Not a ping of an observer.</exception>
+    /// <summary>
+    /// Reads the clock fields of an observer's ping. Returns the time that the pong must echo, and the observer's
+    /// report on its clocks.
+    /// </summary>
+    /// <exception cref="WireException">The bytes are not the ping of an observer.</exception>
     public static (long Echo, ObserverClock Clock) DecodePing(ref WireReader reader, string name, long now)
     {
         (long echo, long ahead) = (reader.Int64(), reader.Int64());
@@ -54,7 +59,7 @@ internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
             source = clocks.Reading;
         }
 
-        // The reading is of the source's clock, and the doctor speaks of the observer's.
+        // The reading describes the source's clock, but the doctor reports on the observer's. So invert it.
         double ratio = Math.Max(1 + (source.Rate?.Faster ?? 0), 1 / Million);
         writer.Int64(now());
         writer.Int64(date.OwnAhead?.Ticks ?? 0);

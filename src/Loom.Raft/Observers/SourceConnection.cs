@@ -12,22 +12,29 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
 {
     private const long PingInterval = 1_000_000_000;
 
-    // The session's window and the one round of reads keep it far below this.
+    // The limit of the send queue. The session's window of writes and the single open read request keep the queue far
+    // below it.
     private const int MostWaiting = 4096;
 
     private long limit;
 
-    // Never disposed of: the loop may still add to it.
+    // The queue is never disposed of, because the loop may still add to it.
     private BlockingCollection<object> Waiting { get; } = new(MostWaiting);
 
     public MemberId Source => connection.Peer;
 
-    /// <summary>The source's confirmation, which names the leader. Null: the source does not feed yet.</summary>
+    /// <summary>
+    /// The heartbeat with which the source has confirmed the subscription, and which names the leader. It is null until
+    /// then.
+    /// </summary>
     public FeedBatch? FirstHeartbeat { get; private set; }
 
-    /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
-    /// <param name="request">What the observer has.</param>
-    /// <returns>Null: the source feeds. Otherwise it sends nothing, and has this history in place of the observer's.</returns>
+    /// <summary>
+    /// Asks the source for the entries after an index, and waits until the source has confirmed that it is up to date.
+    /// </summary>
+    /// <param name="request">What the observer already has.</param>
+    /// <returns>Null if the source now feeds this observer. Otherwise the source's history has replaced the observer's,
+    /// the result is the lineage of that history, and the source sends nothing more.</returns>
     public Lineage? Subscribe(Subscription request)
     {
         FeedCodec.Encode(connection.Begin(), request);
@@ -52,8 +59,8 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         return null;
     }
 
-    /// <summary>The body is valid until the next call.</summary>
-    /// <param name="silence">ns without a byte after which the source counts as lost.</param>
+    /// <summary>Waits for the next frame from the source. Its body is valid until the next call.</summary>
+    /// <param name="silence">The nanoseconds without any byte after which the source counts as lost.</param>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive(long silence)
     {
         if (silence != limit)
@@ -66,7 +73,10 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         );
     }
 
-    /// <summary>Never waits. Each message is sent at most once (P3).</summary>
+    /// <summary>
+    /// Queues a message for the source, and never blocks. Each message is sent at most once (rule P3). If the queue is
+    /// full, the connection is closed.
+    /// </summary>
     /// <param name="message">A <see cref="ForwardMessage"/> or a <see cref="ReadRound"/>.</param>
     public void Send(object message)
     {
@@ -76,7 +86,9 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         }
     }
 
-    /// <summary>The sending thread. It ends with the connection.</summary>
+    /// <summary>
+    /// Sends the queued messages, and a ping each second, until the connection ends. The sending thread runs it.
+    /// </summary>
     public void SendAll(SourceClock clock, RaftNodeOptions own)
     {
         try
@@ -105,7 +117,10 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         }
     }
 
-    /// <summary>Any thread. The wake-up makes the sending thread meet the closed socket.</summary>
+    /// <summary>
+    /// Closes the connection, from any thread. It also wakes the sending thread, so that it finds the socket closed and
+    /// ends.
+    /// </summary>
     public void Dispose()
     {
         connection.Dispose();

@@ -3,9 +3,14 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>How long an observer waits for the next message of its source (O1). Only the receiving thread is in here.</summary>
-/// <param name="electionTimeout">In ns. It is the upper bound, unless it is shorter than four heartbeats of a source.</param>
-/// <param name="now">The monotonic clock.</param>
+/// <summary>
+/// Computes how long an observer waits for the next message before it gives up its source. The timeout adapts to how
+/// regular the link has been, and grows after false alarms (rule O1). Only the receiving thread uses it, except for
+/// <see cref="NoteFalseAlarm"/>.
+/// </summary>
+/// <param name="electionTimeout">The election timeout, in nanoseconds. It is the upper bound, unless it is shorter than
+/// four heartbeats of a source.</param>
+/// <param name="now">Returns the monotonic clock.</param>
 internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
 {
     private static readonly long Interval = FeedCodec.HeartbeatInterval.Ticks * 100;
@@ -15,18 +20,26 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
     private long sampledAt;
     private long longestWait;
 
-    /// <summary>What another thread has noted, until the next message takes it. It is 0 if there is nothing.</summary>
+    /// <summary>
+    /// The silence that <see cref="NoteFalseAlarm"/> has reported from another thread, until the next message records
+    /// it. It is 0 if there is none.
+    /// </summary>
     private long falseAlarm;
 
     public long Longest { get; } = Math.Max(4 * Interval, electionTimeout);
 
-    /// <summary>In ns.</summary>
+    /// <summary>The timeout for the next message, in nanoseconds.</summary>
     public long Current { get; private set; }
 
-    /// <summary>The link to another source is not known yet.</summary>
+    /// <summary>
+    /// Starts over with the longest timeout, because nothing is known yet about the link to a new source.
+    /// </summary>
     public void Begin() => (link, sampledAt, longestWait, Current) = (new(Interval), now(), 0, Longest);
 
-    /// <summary>A message has ended a wait that began at this time. Entries come between heartbeats, so each interval counts once.</summary>
+    /// <summary>
+    /// Learns from a message for which the observer has waited since <paramref name="waitedSince"/>. Entries arrive
+    /// between heartbeats too, so only the longest wait of each heartbeat interval counts.
+    /// </summary>
     public void Received(long waitedSince)
     {
         long at = now();
@@ -44,6 +57,9 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
         }
     }
 
-    /// <summary>A source that the observer left after this silence, in ns, has turned out to be alive. Any thread may call it.</summary>
+    /// <summary>
+    /// Records that a source which the observer left after this many nanoseconds of silence has turned out to be alive.
+    /// Any thread may call it.
+    /// </summary>
     public void NoteFalseAlarm(long silence) => Volatile.Write(ref falseAlarm, silence);
 }

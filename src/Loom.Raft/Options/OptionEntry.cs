@@ -1,14 +1,15 @@
 namespace Loom.Raft.Options;
 
 /// <summary>
-/// One option in a table of options, which is the only place of its default, its bounds and its help. The properties,
-/// their checks, the keys of configuration, the node's flags and the pages of documentation are made from it.
+/// Describes one option in a table of options. The table is the only place that defines the option's default, bounds
+/// and help. The properties, their validation, the configuration keys, the node's flags and the documentation are all
+/// derived from it.
 /// </summary>
-/// <param name="Name">The property that holds the option.</param>
-/// <param name="DefaultText">The default, for readers.</param>
-/// <param name="Help">What the option is, in one line.</param>
+/// <param name="Name">The name of the property that holds the option.</param>
+/// <param name="DefaultText">The default value, as it is shown to users.</param>
+/// <param name="Help">A description of the option, in one line.</param>
 internal record OptionEntry(string Name, string DefaultText, string Help)
 {
-    /// <summary>Which values are allowed; empty: all.</summary>
+    /// <summary>A text that says which values are allowed. It is empty if all are.</summary>
     public virtual string Bounds => "";
 }

@@ -3,7 +3,7 @@ using System.Numerics;
 
 namespace Loom.Raft.Options;
 
-/// <summary>Values of options for readers.</summary>
+/// <summary>Formats the values of options for messages, help texts and documentation.</summary>
 internal static class OptionText
 {
     private static readonly (TimeSpan Unit, string Name)[] Units =
@@ -17,7 +17,10 @@ internal static class OptionText
     public static string Count<T>(T value)
         where T : IBinaryInteger<T> => value.ToString(null, CultureInfo.InvariantCulture);
 
-    /// <summary>Whole and half MiB also by their name: "64 MiB (67108864)".</summary>
+    /// <summary>
+    /// Formats an exact number of bytes. From 1 MiB on, multiples of half a MiB are also shown in MiB, as in "64 MiB
+    /// (67108864)".
+    /// </summary>
     public static string Bytes<T>(T value)
         where T : IBinaryInteger<T>
     {
@@ -27,7 +30,7 @@ internal static class OptionText
             : Count(value);
     }
 
-    /// <summary>With one digit behind the point, in powers of 1024.</summary>
+    /// <summary>Formats a size in the largest fitting unit from B to TiB, rounded to one decimal place.</summary>
     public static string Size(long bytes)
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -41,7 +44,10 @@ internal static class OptionText
         return string.Create(CultureInfo.InvariantCulture, $"{size:0.#} {units[unit]}");
     }
 
-    /// <summary>In the largest unit that leaves a whole number: "10 min", "100 ms". One day is "24 h".</summary>
+    /// <summary>
+    /// Formats a duration in the largest unit that gives a whole number, such as "10 min" or "100 ms". One day is "24
+    /// h".
+    /// </summary>
     public static string Duration(TimeSpan value)
     {
         if (value == TimeSpan.Zero)

@@ -1,9 +1,14 @@
 namespace Loom.Raft.Options;
 
-/// <summary>The options of a member of a cluster. <c>RaftNodeOptions</c> has them all, <c>LoomOptions</c> most.</summary>
+/// <summary>
+/// The defaults, bounds and help texts of a member's options. <c>RaftNodeOptions</c> has a property for each of them,
+/// and <c>LoomOptions</c> for most.
+/// </summary>
 internal static class RaftOptionTable
 {
-    /// <summary>The least election timeout in heartbeats: one that is lost or late must not end a term.</summary>
+    /// <summary>
+    /// The minimum election timeout, in heartbeat intervals. One lost or late heartbeat must not end a term.
+    /// </summary>
     public const int HeartbeatsInElectionTimeout = 5;
 
     public static TextOption Name { get; } = new(nameof(Name), "default", "name of this member, unique in the cluster");

@@ -1,30 +1,34 @@
 namespace Loom.Raft.Options;
 
 /// <summary>An option that is a number or a duration, with bounds.</summary>
-/// <param name="Name">The property that holds the option.</param>
-/// <param name="Default">The value without a setting.</param>
-/// <param name="Write">Writes a value for readers (<see cref="OptionText"/>).</param>
-/// <param name="Help">What the option is, in one line.</param>
+/// <param name="Name">The name of the property that holds the option.</param>
+/// <param name="Default">The value that is used if the option is not set.</param>
+/// <param name="Write">Formats a value for users (see <see cref="OptionText"/>).</param>
+/// <param name="Help">A description of the option, in one line.</param>
 internal sealed record RangeOption<T>(string Name, T Default, Func<T, string> Write, string Help)
     : OptionEntry(Name, Write(Default), Help),
         IOptionValues<T>
     where T : struct, IComparable<T>
 {
-    /// <summary>The smallest value; null: any.</summary>
+    /// <summary>The smallest allowed value, or null if there is no lower bound.</summary>
     public T? Least { get; init; }
 
-    /// <summary>The largest value; null: any.</summary>
+    /// <summary>The largest allowed value, or null if there is no upper bound.</summary>
     public T? Most { get; init; }
 
-    /// <summary>Zero is allowed below <see cref="Least"/>: it switches something off.</summary>
+    /// <summary>
+    /// True if zero is allowed although it is below <see cref="Least"/>, because zero turns the feature off.
+    /// </summary>
     public bool MayBeZero { get; init; }
 
-    /// <summary>Zero is too little, and everything above it is enough.</summary>
+    /// <summary>True if the value must be greater than zero, and has no other lower bound.</summary>
     public bool IsPositive { get; init; }
 
     public override string Bounds => BoundsIn(Write);
 
-    /// <summary>The bounds with values as <paramref name="write"/> writes them.</summary>
+    /// <summary>
+    /// Returns a text that says which values are allowed, with each bound formatted by <paramref name="write"/>.
+    /// </summary>
     public string BoundsIn(Func<T, string> write) =>
         (Least, Most) switch
         {

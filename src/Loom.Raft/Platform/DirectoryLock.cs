@@ -3,9 +3,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// <c>flock</c> on DIRECTORY/lock for the life of the process (E1): two processes on one directory would be one member
-/// voting twice.
-/// The kernel drops it however the process ends, so a stale lock cannot exist; the file itself stays.
+/// Holds an exclusive lock (<c>flock</c>) on the file DIRECTORY/lock while a member runs. Two processes on one
+/// directory would be one member that votes twice (rule E1). The kernel releases the lock however the process ends, so
+/// there is never a stale lock. The file itself stays.
 /// </summary>
 internal sealed class DirectoryLock : IDisposable
 {
@@ -13,8 +13,8 @@ internal sealed class DirectoryLock : IDisposable
 
     private DirectoryLock(SafeFileHandle handle) => this.handle = handle;
 
-    /// <summary>Makes the directory where it is missing, durably, and locks it.</summary>
-    /// <exception cref="RaftException">CannotOpen: another process holds it, or it cannot be made or
+    /// <summary>Creates the directory durably if it is missing, and locks it.</summary>
+    /// <exception cref="RaftException">CannotOpen: another process has locked the directory, or it cannot be created or
     /// written.</exception>
     public static DirectoryLock Acquire(string directory)
     {
@@ -30,11 +30,12 @@ internal sealed class DirectoryLock : IDisposable
         }
     }
 
-    /// <summary>
-    /// Locks a directory that is only read; nothing is written. Null: there is no lock file, so no member ever ran in
-    /// the directory.
-    /// </summary>
-    /// <exception cref="RaftException">CannotOpen: another process holds it, or it cannot be read.</exception>
+    /// <summary>Locks a directory for a caller that only reads it. Nothing is written.</summary>
+    /// <returns>
+    /// The lock, or null if there is no lock file, which means that no member has ever run in the directory.
+    /// </returns>
+    /// <exception cref="RaftException">CannotOpen: another process has locked the directory, or it cannot be
+    /// read.</exception>
     public static DirectoryLock? AcquireExisting(string directory)
     {
         string path = Path.Combine(directory, "lock");
@@ -65,11 +66,13 @@ internal sealed class DirectoryLock : IDisposable
         };
 
     /// <summary>
-    /// A directory whose name a power cut may take away is an emptied one (E1): every parent of what was made is
-    /// flushed before anything is written inside.
-    /// One that is there already is the operator's, or was made by a start that was cut off before it locked it; then
-    /// its parent is flushed where that is allowed.
+    /// Creates the directory, and flushes the parent of each directory that it has created. Otherwise a power cut could
+    /// remove the name, and the member would come back with an empty directory (rule E1).
     /// </summary>
+    /// <remarks>
+    /// A directory that exists without a lock file was created by the operator, or by a start that was interrupted. Its
+    /// parent is flushed too, if this user is allowed to.
+    /// </remarks>
     private static void Make(string directory)
     {
         List<string> made = [];

@@ -1,6 +1,6 @@
 namespace Loom.Raft.Platform;
 
-/// <summary>The message for a file operation that failed while a member started.</summary>
+/// <summary>Builds the error message for a file operation that failed while a member was starting.</summary>
 internal static class DirectoryTrouble
 {
     public static string Describe(string directory, Exception cause) =>

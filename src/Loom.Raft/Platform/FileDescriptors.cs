@@ -4,17 +4,18 @@ using Loom.Platform;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// The files and sockets that this process has open, and how many it may. Without a free one the runtime ends the
-/// process at the next garbage collection.
+/// Reports how many files and sockets this process has open, and how many it may have. That matters because the runtime
+/// ends the process at the next garbage collection if no descriptor is free.
 /// </summary>
 internal static class FileDescriptors
 {
     /// <summary>
-    /// The limit, which .NET has raised from the soft to the hard one; null: not known on this system.
+    /// The max number of open descriptors, which .NET has raised from the soft limit to the hard one. It is null if the
+    /// system does not report it.
     /// </summary>
     public static long? Limit { get; } = ReadLimit();
 
-    /// <summary>How many are open now. On Linux only.</summary>
+    /// <summary>Returns the number of descriptors that are open now. It works only on Linux.</summary>
     public static int CountOpen() => Directory.EnumerateFileSystemEntries(NativeCalls.OfThisProcess("fd")).Count();
 
     private static long? ReadLimit()

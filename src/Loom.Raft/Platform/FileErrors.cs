@@ -1,13 +1,13 @@
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// What the number of a failed file operation means on one system. .NET puts it into <c>HResult</c>: on Unix the errno,
-/// on Windows the Win32 code behind 0x8007.
+/// Classifies the error numbers of file operations on one operating system. .NET puts the number into <c>HResult</c>:
+/// the errno on Unix, and the Win32 code with the prefix 0x8007 on Windows.
 /// </summary>
-/// <param name="NoSpace">The disk is full, or a quota is reached.</param>
-/// <param name="Locked">Another handle holds the file.</param>
-/// <param name="Damage">The disk or the file system says that the bytes are gone or wrong.</param>
-/// <param name="AreWin32">The numbers are those of Windows.</param>
+/// <param name="NoSpace">The errors that mean a full disk or an exceeded quota.</param>
+/// <param name="Locked">The errors that mean that another handle holds the file.</param>
+/// <param name="Damage">The errors by which the disk or the file system says that bytes are lost or wrong.</param>
+/// <param name="AreWin32">True if the numbers are those of Windows.</param>
 internal sealed record FileErrors(int[] NoSpace, int[] Locked, int[] Damage, bool AreWin32 = false)
 {
     private const int Win32 = unchecked((int)0x8007_0000);
@@ -29,8 +29,8 @@ internal sealed record FileErrors(int[] NoSpace, int[] Locked, int[] Damage, boo
         : Linux;
 
     /// <summary>
-    /// An error of the system that says nothing against the bytes: a limit, a lock, a full disk. False also for what
-    /// is no error of the system.
+    /// Returns whether this is a system error that does not indicate damaged data, such as a limit, a lock or a full
+    /// disk. It also returns false for a number that is not a system error.
     /// </summary>
     public bool IsObstacle(int error) => (AreWin32 ? (error & ~0xFFFF) == Win32 : error > 0) && !Damage.Contains(error);
 

@@ -4,7 +4,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Raft.Platform;
 
-/// <summary>The exclusive lock of a file. The system drops it however the process ends.</summary>
+/// <summary>
+/// Takes and releases an exclusive lock on a file. The system releases the lock however the process ends.
+/// </summary>
 internal static class FileLock
 {
     private const int ReadOnly = 0;
@@ -14,9 +16,9 @@ internal static class FileLock
     private const int ExclusiveNonBlocking = 2 | 4;
     private const int None = 8;
 
-    /// <summary>Takes the lock; null when another process holds it.</summary>
+    /// <summary>Takes the lock and returns its handle, or returns null if another process holds it.</summary>
     /// <param name="path">The lock file.</param>
-    /// <param name="create">Makes a missing file. Without this nothing is written.</param>
+    /// <param name="create">True to create the file if it is missing. If false, nothing is written.</param>
     public static SafeFileHandle? TryTake(string path, bool create)
     {
         if (!NativeCalls.IsLinux)
@@ -35,8 +37,8 @@ internal static class FileLock
     }
 
     /// <summary>
-    /// Gives a lock back and closes its file. Closing alone would leave the lock with a process that is being started
-    /// at this moment: until it runs its program it has a copy of every descriptor.
+    /// Releases a lock and closes its file. Closing alone is not enough: a child process that is starting at this
+    /// moment has a copy of every descriptor until it runs its program, and would keep the lock.
     /// </summary>
     public static void Release(SafeFileHandle file)
     {
@@ -47,7 +49,10 @@ internal static class FileLock
         file.Dispose();
     }
 
-    /// <summary>Windows refuses a second handle. On Unix .NET calls flock, unless a setting turns that off.</summary>
+    /// <summary>
+    /// Locks a file by opening it without sharing. Windows then refuses a second handle. On Unix, .NET calls flock,
+    /// unless a setting turns that off.
+    /// </summary>
     private static SafeFileHandle? TryOpenAlone(string path, bool create)
     {
         try

@@ -1,42 +1,58 @@
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// The blocking file operations that the log needs, so that the simulator can put a disk that loses and tears unsynced
-/// writes under the real log code (T2).
-/// Every failure is an <see cref="IOException"/>, one of space a <see cref="NoSpaceException"/> (but of a flush never);
-/// paths use '/' and are absolute or relative to the data directory as the caller chooses.
+/// The blocking file operations that the log needs. The interface exists so that the simulator can run the real log on
+/// a disk that loses and tears unflushed writes (rule T2).
 /// </summary>
+/// <remarks>
+/// Every failure is an <see cref="IOException"/>. A lack of space is a <see cref="NoSpaceException"/>, except in a
+/// flush. Paths use '/', and are absolute or relative to the data directory, as the caller chooses.
+/// </remarks>
 internal interface IFileSystem
 {
     bool FileExists(string path);
 
-    /// <summary>Creates the directory and its parents; the caller flushes the parent.</summary>
+    /// <summary>
+    /// Creates a directory and its missing parents. To make that durable, the caller must flush the parent.
+    /// </summary>
     void CreateDirectory(string path);
 
     /// <summary>
-    /// Names (not paths) of the files in a directory, sorted ordinally; empty when the directory is absent.
+    /// Returns the names (not the paths) of the files in a directory, in ordinal order. The list is empty if the
+    /// directory does not exist.
     /// </summary>
     IReadOnlyList<string> ListFiles(string directory);
 
     /// <summary>
-    /// Opens for reading and writing; with <paramref name="create"/> a missing file is made, else it is an error.
+    /// Opens a file for reading and writing. A missing file is created if <paramref name="create"/> is true, and is an
+    /// error otherwise.
     /// </summary>
     IFile Open(string path, bool create);
 
-    /// <summary>Atomic replacement, visible at once, durable after <see cref="FlushDirectory"/>.</summary>
+    /// <summary>
+    /// Renames a file, and atomically replaces any file of the new name. The change is visible at once, and durable
+    /// after <see cref="FlushDirectory"/>.
+    /// </summary>
     void Rename(string from, string to);
 
     void Delete(string path);
 
-    /// <summary>fsync of the directory: makes creations, renames and deletions in it durable (L5).</summary>
+    /// <summary>
+    /// Flushes a directory with fsync, so that the files that were created, renamed or deleted in it stay so after a
+    /// power cut (rule L5).
+    /// </summary>
     void FlushDirectory(string path);
 }
 
+/// <summary>An open file of an <see cref="IFileSystem"/>, which is read and written at explicit offsets.</summary>
 internal interface IFile : IDisposable
 {
     long Length { get; }
 
-    /// <summary>Bytes read; fewer than asked only at the end of the file.</summary>
+    /// <summary>
+    /// Reads into the buffer, and returns the number of bytes. It reads less than the buffer holds only at the end of
+    /// the file.
+    /// </summary>
     int Read(long offset, Span<byte> buffer);
 
     void Write(long offset, ReadOnlySpan<byte> bytes);
@@ -44,15 +60,15 @@ internal interface IFile : IDisposable
     void SetLength(long length);
 
     /// <summary>
-    /// Makes the file this long, if it is shorter, and takes the space for all of it: writing up to there then needs
-    /// none.
+    /// Extends the file to this length if it is shorter, and allocates disk space for all of it. Writes up to that
+    /// length then need no more space.
     /// </summary>
-    /// <exception cref="NoSpaceException">There is not so much; the file is as long as before.</exception>
+    /// <exception cref="NoSpaceException">There is not enough space. The file keeps its length.</exception>
     void Allocate(long length);
 
     /// <summary>
-    /// fdatasync by P/Invoke (L1): .NET 10's own flush hides errors. Throws on any error; the caller must not try
-    /// again.
+    /// Makes the file's data durable. It calls fdatasync directly, because the flush of .NET 10 hides errors. It throws
+    /// on any error, and the caller must not retry (rule L1).
     /// </summary>
     void Flush();
 }

@@ -3,8 +3,8 @@ using Loom.Platform;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// Keeps a log line rare that would come again and again. The first line passes at once. Each pause is twice as long as
-/// the one before. After the longest pause without a line, the throttle starts over. Thread-safe.
+/// Limits how often a repeating message is logged. The first line passes at once, and each pause is twice as long as
+/// the one before. After the longest pause without a line, the throttle starts over. The class is thread-safe.
 /// </summary>
 /// <param name="firstSeconds">The pause after the first line.</param>
 /// <param name="longestSeconds">The longest pause.</param>
@@ -16,12 +16,15 @@ internal sealed class LogThrottle(int firstSeconds = 1, int longestSeconds = 600
     private long pause;
     private long next;
 
-    /// <summary>For what a client can repeat at will, and would fill the disk with.</summary>
+    /// <summary>
+    /// Returns a throttle for a message that a client can cause at will, and could otherwise fill the disk with.
+    /// </summary>
     public static LogThrottle EveryTenSeconds() => new(10, 10);
 
     public bool TryTake() => TryTake(MonotonicClock.Nanoseconds);
 
-    /// <param name="now">Monotonic nanoseconds.</param>
+    /// <summary>Returns whether the message may be logged now, and if so starts the next pause.</summary>
+    /// <param name="now">The monotonic time, in nanoseconds.</param>
     public bool TryTake(long now)
     {
         long longest = longestSeconds * Second;

@@ -1,8 +1,8 @@
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// The file system is full (ENOSPC) or a quota of it is reached (EDQUOT), found while space was asked for and before
-/// anything was written into it: what was to be done may be tried again when there is space (S6). Never thrown for a
-/// flush: what that could not write is lost, and the error is the end (L1).
+/// Says that the file system is full (ENOSPC) or its quota is reached (EDQUOT). That was found while asking for space,
+/// before anything was written into it, so the operation may be retried later (rule S6). A flush never throws it,
+/// because what a flush could not write is lost, and the member must stop (rule L1).
 /// </summary>
 internal sealed class NoSpaceException(string message, Exception? inner = null) : IOException(message, inner);

@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// The file operations that .NET does not offer, or offers without their errors; and how files for data are made.
-/// Each has a portable way for the systems on which Loom is only developed.
+/// The file operations that .NET lacks, or whose errors it hides, and the creation of private directories. Each
+/// operation has a portable fallback for the systems on which Loom is only developed.
 /// </summary>
 internal static class Posix
 {
@@ -19,20 +19,20 @@ internal static class Posix
     private const int DontNeed = 4;
 
     /// <summary>
-    /// Whether an error of the file system says that there is no space. The HResult of what .NET throws is the number
-    /// of the error.
+    /// Returns whether an error number means that the disk is full. The number is the HResult of the exception that
+    /// .NET throws.
     /// </summary>
     public static bool IsOutOfSpace(int error) => FileErrors.OfThisSystem.NoSpace.Contains(error);
 
-    /// <summary>Whether a failure, or one of its causes, says that there is no space.</summary>
+    /// <summary>Returns whether an exception, or one of its inner exceptions, means that the disk is full.</summary>
     public static bool IsOutOfSpace(Exception failure) =>
         failure is NoSpaceException
         || IsOutOfSpace(failure.HResult)
         || (failure.InnerException is { } cause && IsOutOfSpace(cause));
 
     /// <summary>
-    /// For data: only the user that the member runs as may look into the directory. One that exists keeps its mode,
-    /// which is the operator's.
+    /// Creates a directory for data, which only the current user may access. An existing directory keeps the mode that
+    /// the operator gave it.
     /// </summary>
     public static void CreatePrivateDirectory(string path)
     {
@@ -45,16 +45,15 @@ internal static class Posix
         Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    /// <summary>
-    /// fallocate: takes the space of a part of a file, without writing it. False: this file system cannot.
-    /// </summary>
-    /// <param name="path">For the message.</param>
+    /// <summary>Allocates disk space for a part of a file with fallocate, without writing to it.</summary>
+    /// <param name="path">The path of the file, for the error message.</param>
     /// <param name="handle">The file.</param>
-    /// <param name="offset">From here on.</param>
-    /// <param name="length">So many bytes.</param>
-    /// <param name="keepsLength">The file does not get longer by it: what is taken beyond its end is only set
-    /// aside.</param>
-    /// <exception cref="NoSpaceException">There is not so much; a part may have been taken.</exception>
+    /// <param name="offset">The start of the part.</param>
+    /// <param name="length">The size of the part, in bytes.</param>
+    /// <param name="keepsLength">True if the file must not get longer. Space beyond its end is then only
+    /// reserved.</param>
+    /// <returns>False if the system or the file system does not support the call.</returns>
+    /// <exception cref="NoSpaceException">There is not enough space. Some of it may have been allocated.</exception>
     public static bool TryAllocate(
         string path,
         SafeFileHandle handle,
@@ -64,11 +63,10 @@ internal static class Posix
     ) => TryAllocate(path, handle, keepsLength ? KeepSize : 0, offset, length);
 
     /// <summary>
-    /// fallocate: makes a part of a file read as zeros without giving up its space, and without writing it. False: this
-    /// file system cannot.
+    /// Makes a part of a file read as zeros with fallocate, without writing to it or giving up its space.
     /// </summary>
-    /// <exception cref="NoSpaceException">Not even so much space is there as the change of the file's description
-    /// takes.</exception>
+    /// <returns>False if the system or the file system does not support the call.</returns>
+    /// <exception cref="NoSpaceException">There is not even space for the change of the file's metadata.</exception>
     public static bool TryZero(string path, SafeFileHandle handle, long offset, long length) =>
         length == 0 || TryAllocate(path, handle, KeepSize | ZeroRange, offset, length);
 
@@ -101,7 +99,8 @@ internal static class Posix
     }
 
     /// <summary>
-    /// fdatasync: the data, and as much of the metadata as reading it back needs (a changed length, not the times).
+    /// Flushes a file with fdatasync: its data, and the metadata that is needed to read it back, such as its length but
+    /// not its times.
     /// </summary>
     public static void FlushData(string path, SafeFileHandle handle)
     {
@@ -111,28 +110,28 @@ internal static class Posix
         }
         else
         {
-            // FlushFileBuffers. On Windows .NET reports its errors.
+            // This calls FlushFileBuffers. On Windows, .NET does report its errors.
             RandomAccess.FlushToDisk(handle);
         }
     }
 
     /// <summary>
-    /// Makes the names in a directory durable. Windows has no documented call for it: NTFS writes them to its journal,
-    /// in order.
+    /// Makes the names in a directory durable. On Windows it does nothing, because there is no documented call for
+    /// that, and NTFS writes the names to its journal in order.
     /// </summary>
     public static void FlushDirectory(string path)
     {
         if (NativeCalls.IsLinux || NativeCalls.IsMacOS)
         {
-            // Without O_DIRECTORY, whose number differs between processors: "/." refuses a file as well.
+            // The number of O_DIRECTORY differs between processors. Appending "/." also makes the call fail for a file.
             using SafeFileHandle directory = Open("open directory", path + "/.", ReadOnly, 0);
             Flush("flush directory", path, directory, isDirectory: true);
         }
     }
 
     /// <summary>
-    /// Asks the kernel to forget what it keeps of a flushed file in memory, so that reading it back reads the disk. It
-    /// may do it in part, or not at all.
+    /// Asks the kernel to drop a flushed file from the page cache, so that the next read goes to the disk. The kernel
+    /// may do that in part, or not at all.
     /// </summary>
     public static void ForgetCached(SafeFileHandle handle)
     {
@@ -142,7 +141,10 @@ internal static class Posix
         }
     }
 
-    /// <summary>Bytes that this user may still write in a directory; long.MaxValue where the system does not tell.</summary>
+    /// <summary>
+    /// Returns how many bytes this user may still write in a directory, or long.MaxValue if the system does not report
+    /// it.
+    /// </summary>
     public static long FreeBytes(string directory)
     {
         // Windows reports it for a drive letter, so not for a relative path or a network share.
@@ -152,7 +154,10 @@ internal static class Posix
             : new DriveInfo(full).AvailableFreeSpace;
     }
 
-    /// <summary>How many more files this user may make there. Null: the system does not tell, or has no such limit.</summary>
+    /// <summary>
+    /// Returns how many more files this user may create in a directory, or null if the system has no such limit or does
+    /// not report it.
+    /// </summary>
     public static long? FreeInodes(string directory)
     {
         // struct statvfs of a 64-bit Linux has 14 words: f_files is the sixth, and f_favail the eighth.
@@ -166,7 +171,7 @@ internal static class Posix
             : null;
     }
 
-    /// <summary>open(2), on Linux and macOS. No child process inherits the file.</summary>
+    /// <summary>Opens a file with open(2), on Linux and macOS. Child processes do not inherit the descriptor.</summary>
     public static SafeFileHandle Open(string act, string path, int flags, int mode)
     {
         int closeOnExec = NativeCalls.IsMacOS ? 0x100_0000 : 0x8_0000;
@@ -185,8 +190,8 @@ internal static class Posix
 
     private static void Flush(string act, string path, SafeFileHandle file, bool isDirectory)
     {
-        // EINTR alone is tried again: it says that the call did not happen. Any other error may already have dropped
-        // the dirty pages (L1).
+        // Only EINTR is retried, because it means that the call did not happen. After any other error, the kernel may
+        // already have dropped the dirty pages (rule L1).
         while (FlushOnce(file, isDirectory) != 0)
         {
             int errno = Marshal.GetLastPInvokeError();

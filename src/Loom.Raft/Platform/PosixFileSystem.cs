@@ -3,17 +3,18 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// The machine's own files. Flushing is our own fdatasync and fsync: in .NET 10.0.12 <c>RandomAccess.FlushToDisk</c>
-/// and <c>FileStream.Flush(true)</c> return normally when fsync fails with EIO or ENOSPC, and a log that trusts them
-/// acknowledges writes that are nowhere (L1, docs/decisions/0003-durable-log.md).
+/// The <see cref="IFileSystem"/> for real files. It calls fdatasync and fsync itself, because in .NET 10.0.12
+/// <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c> return normally when fsync fails with EIO or
+/// ENOSPC. A log that trusted them would acknowledge writes that are on no disk (rule L1,
+/// docs/decisions/0003-durable-log.md).
 /// </summary>
 internal sealed class PosixFileSystem : IFileSystem
 {
     public static readonly PosixFileSystem Instance = new();
 
     /// <summary>
-    /// For a caller that only reads. A call that would change a file is refused, and a flush does nothing. So a user
-    /// without write permission can verify a directory, and the directory stays as it was.
+    /// A file system for a caller that only reads. It refuses each call that would change a file, and its flush does
+    /// nothing. So a user without write permission can verify a directory, and the directory stays as it was.
     /// </summary>
     public static readonly PosixFileSystem ReadOnly = new() { IsReadOnly = true };
 
@@ -77,7 +78,10 @@ internal sealed class PosixFileSystem : IFileSystem
         }
     }
 
-    /// <summary>Turns what .NET throws for a refused operation into the one exception of the contract.</summary>
+    /// <summary>
+    /// Runs an operation, and turns the various exceptions of .NET into the <see cref="IOException"/> that the
+    /// interface promises.
+    /// </summary>
     private static void Checked(string act, string path, Action operation)
     {
         try
@@ -159,7 +163,7 @@ internal sealed class PosixFileSystem : IFileSystem
             {
                 if (!Posix.TryAllocate(path, handle, 0, length))
                 {
-                    // A file system without the call: taking the space means writing it.
+                    // This file system cannot allocate without writing, so write zeros.
                     for (long at = before; at < length; at += ZeroBlock.Bytes.Length)
                     {
                         Write(at, ZeroBlock.Bytes.AsSpan(0, (int)Math.Min(ZeroBlock.Bytes.Length, length - at)));
@@ -168,7 +172,7 @@ internal sealed class PosixFileSystem : IFileSystem
             }
             catch (NoSpaceException)
             {
-                // Both ways may have taken a part of it.
+                // Either method may have allocated a part of the space. Release it.
                 SetLength(before);
                 throw;
             }

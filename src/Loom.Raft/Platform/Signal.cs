@@ -3,12 +3,12 @@ using Loom.Platform;
 
 namespace Loom.Raft.Platform;
 
-/// <summary>
-/// Wakes one sleeping thread: an auto-reset event with one waiter. Between a put and its response lie about ten thread
-/// hops on the members' machines, so the wake-up is a bare futex on Linux: its timeout is in nanoseconds (the test
-/// delays of the demo's WAN need better than a millisecond), and a set without a sleeper is one interlocked exchange.
-/// Elsewhere a monitor does the same.
-/// </summary>
+/// <summary>An auto-reset event for exactly one waiting thread.</summary>
+/// <remarks>
+/// A put passes between threads about ten times before it is answered, so waking a thread must be cheap. On Linux this
+/// class uses a bare futex, and a <see cref="Set"/> without a sleeping thread is one interlocked exchange. A futex also
+/// takes its timeout in nanoseconds, which the simulated network delays of the demo need. Other systems use a monitor.
+/// </remarks>
 internal sealed class Signal
 {
     private const int Idle = 0;
@@ -17,11 +17,13 @@ internal sealed class Signal
 
     private static readonly bool UseFutex = NativeCalls.IsLinux && FutexNumber() != 0;
 
-    // Pinned for the life of the signal: the kernel is given its address.
+    // The array is pinned for the life of the signal, because the kernel gets its address.
     private readonly int[] state = GC.AllocateArray<int>(1, pinned: true);
     private readonly object monitor = new();
 
-    /// <summary>Lets the waiter return, now or at its next wait. What was written before is visible to it.</summary>
+    /// <summary>
+    /// Wakes the waiting thread, or ends its next wait at once. That thread sees all that was written before this call.
+    /// </summary>
     public void Set()
     {
         if (Interlocked.Exchange(ref state[0], IsSet) != Sleeping)
@@ -42,9 +44,9 @@ internal sealed class Signal
     }
 
     /// <summary>
-    /// Waits until set, at most <paramref name="nanoseconds"/>; true if it was set. Only one thread may wait. May
-    /// return false early.
+    /// Waits until the signal is set, for at most <paramref name="nanoseconds"/>. Only one thread may wait.
     /// </summary>
+    /// <returns>True if the signal was set. It may return false before the time is over.</returns>
     public bool Wait(long nanoseconds)
     {
         if (Interlocked.CompareExchange(ref state[0], Idle, IsSet) == IsSet)

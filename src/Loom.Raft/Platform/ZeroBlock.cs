@@ -1,6 +1,6 @@
 namespace Loom.Raft.Platform;
 
-/// <summary>Zeros to fill a file with.</summary>
+/// <summary>A shared buffer of zeros, for filling files.</summary>
 internal static class ZeroBlock
 {
     public static readonly byte[] Bytes = new byte[256 * 1024];

@@ -4,29 +4,48 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// The place of a write in the session of a client (P6). The client numbers its writes itself, so it can repeat one at
-/// any replica. The values are those of the envelope.
+/// The id and the floor that a remote client has given to one of its writes. A client has its own session and numbers
+/// its writes itself, so it can retry a write at any replica (rule P6). The values go into the <see cref="Envelope"/>
+/// unchanged.
 /// </summary>
 internal readonly record struct ClientProposal
 {
-    /// <summary>Far below the end of the type, so that no sum in a window overflows.</summary>
+    /// <summary>
+    /// The bound of a client's sequences. It is far below long.MaxValue, so that adding a window to it cannot overflow.
+    /// </summary>
     private const long MaxSequence = 1L << 60;
 
-    private ClientProposal(ProposalId id, long floor) => (Id, Floor) = (id, floor);
+    private ClientProposal(ProposalId id, long floor)
+    {
+        Id = id;
+        Floor = floor;
+    }
 
-    /// <summary>Of an opening: session 0, and the owner's nonce.</summary>
+    /// <summary>
+    /// The write's session and sequence. A request to open a session has session 0, and the owner's nonce as its
+    /// sequence.
+    /// </summary>
     public ProposalId Id { get; }
 
-    /// <summary>Of an opening: the owner's incarnation.</summary>
+    /// <summary>
+    /// The sequence below which the client will retry nothing. A request to open a session has the owner's incarnation
+    /// here.
+    /// </summary>
     public long Floor { get; }
 
     public EntryKind Kind => Id.Session == 0 ? EntryKind.OpenSession : EntryKind.Command;
 
-    /// <summary>Its payload is <see cref="Envelope.OpenSessionPayloadBytes"/> zeros: a client is no member.</summary>
+    /// <summary>
+    /// Returns the proposal that opens a session for a client. Its payload must be
+    /// <see cref="Envelope.OpenSessionPayloadBytes"/> zeros, because a client has no member id.
+    /// </summary>
     public static ClientProposal Opening(in SessionOwner owner) =>
         new(new ProposalId(0, (long)owner.Nonce), (long)owner.Incarnation);
 
-    /// <summary>Null: no session has such a place. The numbers come from outside, and must not reach the log unchecked.</summary>
+    /// <summary>
+    /// Returns the proposal with these numbers, or null if they are impossible in any session. They come from outside,
+    /// and must not reach the log unchecked.
+    /// </summary>
     public static ClientProposal? At(long session, long sequence, long floor) =>
         session > 0 && floor > 0 && floor <= sequence && sequence < MaxSequence && sequence - floor < OutcomeWindow.Size
             ? new(new ProposalId(session, sequence), floor)

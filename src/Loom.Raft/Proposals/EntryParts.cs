@@ -2,13 +2,16 @@ using System.Buffers.Binary;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>
-/// Walks the writes of a command entry. A plain entry has one: its payload. In a shared entry (P7) each has a prefix:
+/// <summary>Enumerates the writes in the body of a command entry.</summary>
+/// <remarks>
+/// <para>A plain entry has one write, which is its whole payload. If several writes share the entry, each has a prefix
+/// (rule P7):</para>
 /// <code>
 /// u16 length, + 0x8000 if its caller has withdrawn it | the write
 /// </code>
-/// A withdrawn write comes as an empty one. The walk ends early at bytes that do not fit.
-/// </summary>
+/// <para>A withdrawn write is returned as an empty one. The enumeration ends early if a length does not fit the
+/// payload.</para>
+/// </remarks>
 internal struct EntryParts(ReadOnlyMemory<byte> body)
 {
     public const int PrefixBytes = sizeof(ushort);
@@ -21,10 +24,12 @@ internal struct EntryParts(ReadOnlyMemory<byte> body)
 
     public ReadOnlyMemory<byte> Current { get; private set; }
 
-    /// <summary>Whether a payload is exactly so many writes.</summary>
+    /// <summary>Returns whether a payload consists of exactly <paramref name="count"/> prefixed writes.</summary>
     public static bool AreWhole(ReadOnlySpan<byte> payload, int count) => Skip(payload, count) == payload.Length;
 
-    /// <summary>Marks a write in a payload that no log or message has.</summary>
+    /// <summary>
+    /// Marks one write of a shared payload as withdrawn. It changes the bytes, so no log or message may hold them.
+    /// </summary>
     public static void Withdraw(Span<byte> payload, int part) => payload[Skip(payload, part) + 1] |= Withdrawn >> 8;
 
     public readonly EntryParts GetEnumerator() => this;
@@ -37,16 +42,24 @@ internal struct EntryParts(ReadOnlyMemory<byte> body)
             return false;
         }
 
-        Current =
-            count == 1 ? rest
-            : BinaryPrimitives.ReadUInt16LittleEndian(rest.Span) < Withdrawn ? rest[PrefixBytes..end]
-            : default;
+        if (count == 1)
+        {
+            Current = rest;
+        }
+        else
+        {
+            bool isWithdrawn = BinaryPrimitives.ReadUInt16LittleEndian(rest.Span) >= Withdrawn;
+            Current = isWithdrawn ? default : rest[PrefixBytes..end];
+        }
+
         rest = rest[end..];
         taken++;
         return true;
     }
 
-    /// <summary>Where so many writes end. -1: they do not fit.</summary>
+    /// <summary>
+    /// Returns the offset after the first <paramref name="count"/> writes, or -1 if the payload is too short for them.
+    /// </summary>
     private static int Skip(ReadOnlySpan<byte> payload, int count)
     {
         int end = 0;

@@ -2,10 +2,16 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>Applies the state machine's test of one write to a whole entry, which several writes may share (P7, G9).</summary>
+/// <summary>
+/// Tells whether an entry may change the keys that read leases cover (rule G9). The state machine can test only one
+/// write, so this class asks it about each write that shares the entry (rule P7).
+/// </summary>
 internal static class EntryScope
 {
-    /// <summary>Returns the value for <see cref="Consensus.RaftCoreOptions.LeaseScopeTest"/>.</summary>
+    /// <summary>
+    /// Returns the value for <see cref="Consensus.RaftCoreOptions.LeaseScopeTest"/>, built from the state machine's
+    /// parser of scopes. It is null if there is no parser.
+    /// </summary>
     public static Func<string, Predicate<Entry>>? TestOf(Func<string, ILeaseScope>? parse)
     {
         if (parse is null)

@@ -5,7 +5,13 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// The body of an entry, made by the proposer (L10). Little endian:
+/// Encodes and verifies the body of a proposed entry: a header with the write's id and a checksum, and then the
+/// payload.
+/// </summary>
+/// <remarks>
+/// <para>The proposer makes the body. The leader verifies a forwarded body before the append, and each replica verifies
+/// every body before it applies the entry. So a bit that flips in memory or on the way is never applied (rule L10). All
+/// integers are little-endian:</para>
 /// <code>
 ///  0        2   3   4            8               16              24              32
 /// +--------+---+---+------------+---------------+---------------+---------------+----------
@@ -13,17 +19,15 @@ namespace Loom.Raft.Proposals;
 /// +--------+---+---+------------+---------------+---------------+---------------+----------
 ///   magic  ver       over kind, bytes 0-3 and everything from 8 on
 ///
-/// n: so many further writes share the entry, each with the next sequence (EntryParts)
+/// n: the number of further writes that share the entry, each with the next sequence (see EntryParts)
 ///
 ///              session          sequence                  floor
-/// Command      its session      its number in it          all below are settled (P1)
+/// Command      its session      its number in it          all lower sequences are settled (rule P1)
 /// OpenSession  0                nonce                     incarnation of the process; payload: member id u64
 /// </code>
-/// The kind stands in the header that the core writes, and is under the checksum here: a body cannot change its meaning
-/// on the way.
-/// Verified before append (on the leader, also when forwarded) and before apply. No-ops and configurations are the
-/// core's own and have no envelope.
-/// </summary>
+/// <para>The entry's kind is stored in the header that the core writes, but this checksum covers it too, so a body
+/// cannot change its meaning on the way. No-ops and configurations are made by the core, and have no envelope.</para>
+/// </remarks>
 internal static class Envelope
 {
     public const int HeaderBytes = 32;
@@ -31,10 +35,10 @@ internal static class Envelope
     private const ushort Magic = 'L' | ('E' << 8);
     private const byte Version = 1;
 
-    /// <summary>Payload of an OpenSession envelope.</summary>
+    /// <summary>The length of the payload of an entry that opens a session. That payload is a member id.</summary>
     public const int OpenSessionPayloadBytes = 8;
 
-    /// <summary>True for the kinds whose body is an envelope.</summary>
+    /// <summary>Returns whether the body of an entry of this kind is an envelope.</summary>
     public static bool Has(EntryKind kind) => kind is EntryKind.Command or EntryKind.OpenSession;
 
     public static byte[] Encode(EntryKind kind, ProposalId id, long floor, ReadOnlySpan<byte> payload) =>
@@ -55,8 +59,8 @@ internal static class Envelope
     }
 
     /// <summary>
-    /// The id and floor without a look at the checksum: for bodies that were verified when they were appended, to find
-    /// whose they are.
+    /// Reads the id and the floor without verifying the checksum. Use it to find the sender of an entry that is already
+    /// in the log.
     /// </summary>
     public static EnvelopeHeader ReadHeader(ReadOnlySpan<byte> body) =>
         new(
@@ -68,7 +72,8 @@ internal static class Envelope
         );
 
     /// <summary>
-    /// Checks magic, version, length and checksum. False: damaged (or of an unknown version); the text says which.
+    /// Returns whether a body has the right magic, version, length and checksum. If not, it is damaged or of an unknown
+    /// version, and <paramref name="problem"/> says which.
     /// </summary>
     public static bool Verify(EntryKind kind, ReadOnlySpan<byte> body, out string problem)
     {
@@ -103,12 +108,14 @@ internal static class Envelope
         return problem.Length == 0;
     }
 
-    /// <summary>How many writes share the entry.</summary>
+    /// <summary>Returns the number of writes that share the entry with this body.</summary>
     public static int CountOf(ReadOnlySpan<byte> body) => body[3] + 1;
 
     public static ReadOnlyMemory<byte> Payload(ReadOnlyMemory<byte> body) => body[HeaderBytes..];
 
-    /// <summary>CRC32C of the kind, the first four bytes and everything behind the checksum's own place.</summary>
+    /// <summary>
+    /// Returns the CRC32C of the kind and of the whole body, except for the four bytes that store the checksum.
+    /// </summary>
     private static uint Checksum(EntryKind kind, ReadOnlySpan<byte> body)
     {
         uint crc = Crc32C.Append(Crc32C.Start, (byte)kind);
@@ -117,5 +124,5 @@ internal static class Envelope
     }
 }
 
-/// <summary>Id and floor of an envelope.</summary>
+/// <summary>The id of the write in an envelope, and the sequence below which its sender will retry nothing.</summary>
 internal readonly record struct EnvelopeHeader(ProposalId Id, long Floor);

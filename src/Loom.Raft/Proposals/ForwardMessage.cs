@@ -3,17 +3,23 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// What travels on the forward channel (N2): proposals to the leader, receipts back. No result travels (decision 0004).
-/// The channel delivers each message at most once: it uses a TCP connection and never sends a message again. So a refusal
-/// proves that its attempt was not appended (P3). A second copy could reach a leader elected meanwhile, and the refusal
-/// would prove nothing.
+/// A message on the forward channel, which carries proposals to the leader and receipts back (rule N2). It never
+/// carries the result of a write, because each member learns that from its own apply (decision 0004).
 /// </summary>
+/// <remarks>
+/// The channel delivers each message at most once: it uses a TCP connection, and never sends a message again. So a
+/// refusal proves that its attempt was not appended (rule P3). If there could be a second copy, that copy could reach a
+/// leader that was elected meanwhile, and the refusal would prove nothing.
+/// </remarks>
 internal abstract record ForwardMessage(MemberId From, MemberId To);
 
-/// <summary>Please append these; tags are the sender's and come back in the receipts.</summary>
+/// <summary>Asks the leader to append proposals. The sender tags each one, and finds that tag in the receipt.</summary>
 internal sealed record ForwardProposals(MemberId From, MemberId To, IReadOnlyList<ProposalItem> Items)
     : ForwardMessage(From, To);
 
-/// <summary>Where each went, or why it was refused before append (P3).</summary>
+/// <summary>
+/// Says for each forwarded proposal at which index and term it was appended, or why it was refused before the append
+/// (rule P3).
+/// </summary>
 internal sealed record ForwardReceipts(MemberId From, MemberId To, IReadOnlyList<ProposalResponse> Responses)
     : ForwardMessage(From, To);

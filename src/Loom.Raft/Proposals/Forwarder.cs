@@ -3,45 +3,54 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// Gets proposals to the leader, here or elsewhere, and follows each attempt: refused, in a log at (index, term),
-/// superseded, or not known (P3).
-/// Sends again on a new leader, a lost connection or silence, but never what has a receipt: the log itself decides that
-/// (decision 0004), either by apply or by a committed entry of a later term at or before its place.
-/// Bounds (P5): bytes per message, bytes without a receipt; the rest stays in the ready queue, which the proposer's
-/// window bounds.
+/// Sends proposals to the leader, which may be this member, and records what becomes of each attempt.
 /// </summary>
-/// <param name="options">Settings and bounds.</param>
-/// <param name="log">Terms of committed entries.</param>
-/// <param name="outbox">Where messages go.</param>
-/// <param name="firstTag">Random: a receipt for this member's former life must not be taken for one of ours (it
-/// would name another entry).</param>
+/// <remarks>
+/// <para>An attempt is refused, appended at an index and term, superseded, or of unknown fate (rule P3). A proposal
+/// without a receipt is sent again after a change of leader, a lost connection or a timeout. A proposal with a receipt
+/// is not, because the log will decide it: either it is applied, or an entry of a later term commits at its index or
+/// before (decision 0004).</para>
+/// <para>The bytes in one message and the bytes without a receipt are bounded (rule P5). The rest waits in a queue,
+/// which cannot grow beyond the proposer's window.</para>
+/// </remarks>
+/// <param name="options">The member's id, its timeouts and its limits.</param>
+/// <param name="log">Supplies the terms of committed entries.</param>
+/// <param name="outbox">The list to which outgoing messages are added.</param>
+/// <param name="firstTag">The tag of the first attempt. It must be random, so that a receipt for an earlier process of
+/// this member, which names another entry, matches no attempt of this one.</param>
 internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<ForwardMessage> outbox, ulong firstTag)
 {
     /// <summary>
-    /// What a slow link carries in an election timeout. Silence behind more bytes than this is the time of their transfer.
-    /// Sending them again then would only fill the link further.
+    /// The bytes that a slow link carries in one election timeout. For each such amount in flight, a receipt may take
+    /// one timeout longer. The link is then probably still busy, and a retry would only fill it further.
     /// </summary>
     private const long SlowLinkBytes = 256 << 10;
 
     private readonly Queue<Pending> ready = new();
+
+    /// <summary>The proposal of each forwarded attempt that has no receipt yet, by the attempt's tag.</summary>
     private readonly Dictionary<ulong, Pending> unreceipted = [];
+
     private readonly SortedSet<MemberId> connected = [];
     private long bytesInFlight;
     private ulong nextTag = firstTag == 0 ? 1 : firstTag;
 
-    /// <summary>Silence after which an attempt is repeated.</summary>
+    /// <summary>How long an attempt may go without a receipt before it is retried, in ns.</summary>
     public long ResendAfter => options.ElectionTimeout;
 
-    /// <summary>Pause after a refusal.</summary>
+    /// <summary>The backoff after a refusal, in ns.</summary>
     public long RetryAfter => options.HeartbeatInterval / 2;
 
-    /// <summary>Committed entries were handed over up to here …</summary>
+    /// <summary>The index of the last committed entry that was handed to the applier.</summary>
     public long CommittedIndex { get; private set; }
 
-    /// <summary>… the last one of this term.</summary>
+    /// <summary>The term of the entry at <see cref="CommittedIndex"/>.</summary>
     public long CommittedTerm { get; private set; }
 
-    /// <summary>Outcomes of everything up to here were taken: what is not settled was not applied there.</summary>
+    /// <summary>
+    /// The index up to which the proposer has had all outcomes. So a proposal that is still unsettled was not applied
+    /// at this index or before.
+    /// </summary>
     public long AppliedIndex { get; set; }
 
     public void Connected(MemberId peer) => connected.Add(peer);
@@ -50,7 +59,7 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
 
     public void Disconnected(MemberId peer) => connected.Remove(peer);
 
-    /// <summary>Queues it for the next <see cref="Flush"/>.</summary>
+    /// <summary>Queues a proposal for the next <see cref="Flush"/>.</summary>
     public void Enqueue(Pending pending)
     {
         Set(pending, PendingState.Ready);
@@ -58,7 +67,8 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
     }
 
     /// <summary>
-    /// Sends what is ready to the leader; with this member leading, puts it into <paramref name="here"/> instead.
+    /// Sends the queued proposals to the leader, as far as the limits allow. If this member is the leader, it adds them
+    /// to <paramref name="here"/> instead.
     /// </summary>
     public void Flush(long now, MemberId leader, List<Pending> here)
     {
@@ -121,7 +131,9 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
         return items;
     }
 
-    /// <summary>The core's response to one that was proposed here. True: refused.</summary>
+    /// <summary>
+    /// Records the response of this member's own core to a proposal, and returns true if it is a refusal.
+    /// </summary>
     public bool HandleLocalResponse(Pending pending, in ProposalResponse response)
     {
         if (response.Refusal == ProposalRefusal.None)
@@ -135,10 +147,8 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
         return true;
     }
 
-    /// <summary>
-    /// A receipt from a leader. Returns the proposal if its newest attempt was refused or turned out to be superseded,
-    /// else null.
-    /// </summary>
+    /// <summary>Records a remote leader's receipt or refusal.</summary>
+    /// <returns>The proposal, if its newest attempt was refused or is already superseded. Otherwise null.</returns>
     public Pending? Receipt(in ProposalResponse response)
     {
         if (!unreceipted.Remove(response.Tag, out Pending? pending))
@@ -156,21 +166,24 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
             Set(pending, PendingState.Appended);
         }
 
-        // The receipt may come after the log went another way there.
+        // The receipt may be so late that another entry has already committed at its index.
         return IsSuperseded(pending, CommittedIndex + 1, CommittedTerm) && pending.State == PendingState.Appended
             ? pending
             : null;
     }
 
     /// <summary>
-    /// What <see cref="Pending.Supersede"/> says, given that the entry before <paramref name="from"/> and all before it
-    /// are committed here and a term was reached.
+    /// Closes the attempts of a proposal that can never commit, and returns whether its newest attempt was among them
+    /// (<see cref="Pending.Supersede"/>).
     /// </summary>
+    /// <param name="pending">The proposal.</param>
+    /// <param name="from">All entries before this index are committed here.</param>
+    /// <param name="term">The committed entry at that index has this term, or will have at least this term.</param>
     public bool IsSuperseded(Pending pending, long from, long term) => pending.Supersede(from, term, log, AppliedIndex);
 
     /// <summary>
-    /// An entry committed. True when its term is new: then <see cref="Pending.Supersede"/> is due for every unsettled
-    /// proposal.
+    /// Notes the next committed entry, and returns true if it is the first of a new term.
+    /// <see cref="Pending.Supersede"/> must then be called for every unsettled proposal.
     /// </summary>
     public bool Committed(long index, long term)
     {
@@ -180,14 +193,16 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
         return newTerm;
     }
 
-    /// <summary>Waits before the next attempt.</summary>
+    /// <summary>Makes a proposal wait for <see cref="RetryAfter"/> before its next attempt.</summary>
     public void BackOff(Pending pending, long now)
     {
         Set(pending, PendingState.Backoff);
         pending.RetryAt = now + RetryAfter;
     }
 
-    /// <summary>When this one wants attention, or <see cref="long.MaxValue"/>.</summary>
+    /// <summary>
+    /// Returns the time at which a proposal must be retried, or long.MaxValue if it waits for no timer.
+    /// </summary>
     public long DueAt(Pending pending) =>
         pending.State switch
         {
@@ -196,13 +211,14 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
             _ => long.MaxValue,
         };
 
-    /// <summary>No attempt is followed any more.</summary>
+    /// <summary>Stops waiting for the receipts of a proposal, and puts it into the given state.</summary>
     public void Forget(Pending pending, PendingState state)
     {
         pending.ForgetTags(unreceipted);
         Set(pending, state);
     }
 
+    /// <summary>Starts another attempt of a proposal, and returns its tag. No tag is 0.</summary>
     private ulong Begin(Pending pending)
     {
         ulong tag = nextTag++;
@@ -220,6 +236,7 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
         return tag;
     }
 
+    /// <summary>Changes the state of a proposal, and keeps the count of bytes in flight right.</summary>
     private void Set(Pending pending, PendingState state)
     {
         if (pending.State == PendingState.Forwarded)

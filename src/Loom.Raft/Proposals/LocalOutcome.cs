@@ -3,7 +3,7 @@ using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>What an entry proposed by this process did here.</summary>
+/// <summary>What happened when this replica applied an entry that this process had proposed.</summary>
 internal readonly record struct LocalOutcome(
     long Index,
     long Term,
@@ -14,9 +14,11 @@ internal readonly record struct LocalOutcome(
     object? Result
 )
 {
-    /// <summary>Of a shared entry: what each write did. All have the same verdict.</summary>
+    /// <summary>
+    /// The outcome of each write if several share the entry, or else null. They all have the same verdict.
+    /// </summary>
     public PartOutcome[]? Parts { get; init; }
 }
 
-/// <summary>What one write of a shared entry did.</summary>
+/// <summary>The outcome of one write of a shared entry, and the state machine's response for its caller.</summary>
 internal readonly record struct PartOutcome(Outcome Outcome, object? Result);

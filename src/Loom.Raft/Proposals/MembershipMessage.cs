@@ -1,12 +1,14 @@
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// How the leader ended a change of the members. Neither an error nor a refusal: it is committed.
+/// The leader's decision on a change of the members. The change is committed if there is neither an error nor a
+/// refusal.
 /// </summary>
-/// <param name="Error">Another error than a refusal; 0: none. NotLeader: ask the next leader.</param>
-/// <param name="Refusal">Why the change can never be made as it is; 0: it can.</param>
-/// <param name="Reason">The refusal in a sentence.</param>
-/// <param name="Index">Entry of the configuration in which the change stands.</param>
+/// <param name="Error">An error other than a refusal, or 0. After <c>NotLeader</c>, the sender asks the next
+/// leader.</param>
+/// <param name="Refusal">The reason why the change can never be made as it is, or 0 if it was not refused.</param>
+/// <param name="Reason">A sentence that explains the refusal.</param>
+/// <param name="Index">The index of the configuration entry that contains the change.</param>
 internal readonly record struct MembershipOutcome(
     RaftErrorCode Error,
     MembershipRefusal Refusal = default,
@@ -17,14 +19,15 @@ internal readonly record struct MembershipOutcome(
     public bool Succeeded => Error == 0 && Refusal == 0;
 }
 
-/// <summary>Please change the members. Sent again after a while, with the same tag.</summary>
+/// <summary>Asks the leader to change the members. It is sent again with the same tag until a response comes.</summary>
 /// <param name="From">The caller's member.</param>
 /// <param name="To">The leader.</param>
-/// <param name="Term">In which it leads. Another leader must not take it for its own.</param>
-/// <param name="Tag">The sender's; comes back in the outcome.</param>
-/// <param name="Since">Index of the committed configuration that the caller came with: what has stood since then is
-/// done.</param>
-/// <param name="Change">What to do.</param>
+/// <param name="Term">The term in which the receiver leads. The leader of another term must not act on the
+/// request.</param>
+/// <param name="Tag">The sender's number for the request, which the response repeats.</param>
+/// <param name="Since">The index of the configuration that was committed when the caller asked. The change counts as
+/// done if any configuration since then has contained it.</param>
+/// <param name="Change">The change to make.</param>
 internal sealed record ForwardChange(
     MemberId From,
     MemberId To,
@@ -34,6 +37,6 @@ internal sealed record ForwardChange(
     MembershipChange Change
 ) : ForwardMessage(From, To);
 
-/// <summary>How it ended.</summary>
+/// <summary>The leader's response to a <see cref="ForwardChange"/>, with the same term and tag.</summary>
 internal sealed record ForwardChangeOutcome(MemberId From, MemberId To, long Term, ulong Tag, MembershipOutcome Outcome)
     : ForwardMessage(From, To);

@@ -3,85 +3,115 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>Where a proposal stands on its way into the log.</summary>
+/// <summary>How far a proposal has got on its way into the log.</summary>
 internal enum PendingState : byte
 {
-    /// <summary>Waits for a place in the window, or for a session.</summary>
+    /// <summary>The proposal has no id yet. It waits for a free sequence, or for a session to be opened.</summary>
     Waiting,
 
-    /// <summary>Has its id; goes to the leader with the next flush of the forwarder.</summary>
+    /// <summary>The proposal has its id, and goes to the leader with the forwarder's next flush.</summary>
     Ready,
 
     /// <summary>
-    /// Refused before append; tried again at <see cref="Pending.RetryAt"/> or when the leader changes.
+    /// The proposal was refused before the append. It is retried at <see cref="Pending.RetryAt"/>, or when the leader
+    /// changes.
     /// </summary>
     Backoff,
 
-    /// <summary>Sent to the leader, no receipt yet.</summary>
+    /// <summary>The proposal was sent to the leader, and no receipt has come yet.</summary>
     Forwarded,
 
-    /// <summary>Appended by the leader: the log decides, and the proposal needs no further action.</summary>
+    /// <summary>
+    /// The leader has appended the proposal. Nothing is to be done until the log shows whether that entry commits.
+    /// </summary>
     Appended,
 
-    /// <summary>Applied here, or certain never to be.</summary>
+    /// <summary>The proposal was applied here, or is certain never to be applied.</summary>
     Settled,
 }
 
-/// <summary>One try to get a proposal into the log. <paramref name="Term"/> 0: no receipt yet.</summary>
+/// <summary>
+/// One try to get a proposal into the log. Its index and term are 0 until the leader's receipt names them.
+/// </summary>
 internal readonly record struct Attempt(ulong Tag, long Index, long Term)
 {
     public bool HasReceipt => Term != 0;
 }
 
-/// <summary>
-/// What the proposer knows of one proposal that is not settled. Invariant (P3): an attempt counts as open until it was
-/// refused before append or superseded; only a proposal without an open attempt may be called NotApplied.
-/// </summary>
+/// <summary>One proposal that is not settled yet, with the attempts that could still get it applied.</summary>
+/// <remarks>
+/// An attempt is <i>open</i> until it is refused before the append, or superseded by another committed entry. A caller
+/// may be told <c>NotApplied</c> only if its proposal has no open attempt (rule P3).
+/// </remarks>
 internal sealed class Pending
 {
     /// <summary>
-    /// Attempts remembered one by one; older ones become <see cref="lost"/>, which errs towards Unknown.
+    /// The max number of open attempts that are tracked one by one. An older one is forgotten, and sets
+    /// <see cref="lost"/>.
     /// </summary>
     private const int MaxAttempts = 4;
 
+    /// <summary>The newest attempt. Its tag is 0 if that attempt is closed, or none was made.</summary>
     private Attempt current;
+
+    /// <summary>The older attempts that are still open, oldest first.</summary>
     private List<Attempt>? earlier;
+
+    /// <summary>
+    /// True if an open attempt was forgotten. It counts as open for good, so a caller may be told <c>Unknown</c>
+    /// needlessly, but never <c>NotApplied</c> wrongly.
+    /// </summary>
     private bool lost;
 
     public required EntryKind Kind { get; init; }
 
     public required ReadOnlyMemory<byte> Payload { get; init; }
 
-    /// <summary>Null once its caller has its result; the proposal may still have to be settled (P1).</summary>
+    /// <summary>
+    /// The caller's request, or null once the caller has its result. The proposal may still have to be settled after
+    /// that (rule P1).
+    /// </summary>
     public ProposalRequest? Request { get; set; }
 
-    /// <summary>Its writes. Each has a sequence, from that of <see cref="Id"/> on (P7).</summary>
+    /// <summary>
+    /// The number of writes that share this proposal. They have consecutive sequences, starting with that of
+    /// <see cref="Id"/> (rule P7).
+    /// </summary>
     public int Count { get; init; } = 1;
 
     public ProposalId Id { get; set; }
 
-    /// <summary>It belongs to the session of a client. It is followed only while its caller waits (P6).</summary>
+    /// <summary>
+    /// True if the proposal belongs to the session of a remote client. The client retries by itself, so this replica
+    /// follows the proposal only while the call waits (rule P6).
+    /// </summary>
     public bool IsOfClient { get; init; }
 
-    /// <summary>The encoded envelope; made once per id, so every attempt carries the same bytes.</summary>
+    /// <summary>
+    /// The encoded envelope. Every attempt carries these same bytes, unless a write of a shared entry is withdrawn.
+    /// </summary>
     public ReadOnlyMemory<byte> Body { get; set; }
 
     public PendingState State { get; set; }
 
-    /// <summary>When and to whom it was forwarded last.</summary>
+    /// <summary>The time at which the proposal was last forwarded, in ns.</summary>
     public long SentAt { get; set; }
 
+    /// <summary>The member to which the proposal was last forwarded.</summary>
     public MemberId SentTo { get; set; }
 
+    /// <summary>The time at which the backoff after a refusal ends, in ns.</summary>
     public long RetryAt { get; set; }
 
-    /// <summary>Where the leader has appended the newest attempt. It is 0 until that is known.</summary>
+    /// <summary>The index at which the leader has appended the newest attempt. It is 0 until that is known.</summary>
     public long Index => current.Index;
 
-    /// <summary>No attempt is in a log or on its way to one.</summary>
+    /// <summary>
+    /// True if no attempt can still be applied, because none is in a log that may commit it, or on its way to one.
+    /// </summary>
     public bool NoOpenAttempt => current.Tag == 0 && !lost && (earlier is null || earlier.Count == 0);
 
-    /// <summary>Starts an attempt. Returns the tag of an older one that is no longer followed, or 0.</summary>
+    /// <summary>Starts an attempt. Returns the tag of an older attempt that was forgotten to make room, or 0.</summary>
     public ulong Begin(ulong tag)
     {
         ulong forgotten = 0;
@@ -102,7 +132,9 @@ internal sealed class Pending
         return forgotten;
     }
 
-    /// <summary>The attempt is in a log at (index, term). True if it is the newest one.</summary>
+    /// <summary>
+    /// Records the index and term at which an attempt was appended, and returns whether it is the newest attempt.
+    /// </summary>
     public bool Receipt(ulong tag, long index, long term)
     {
         if (current.Tag == tag)
@@ -122,13 +154,15 @@ internal sealed class Pending
         return false;
     }
 
-    /// <summary>The newest attempt, made here, is in the log at (index, term).</summary>
+    /// <summary>Records the index and term at which this member's own core has appended the newest attempt.</summary>
     public void ReceiptForNewest(long index, long term) => current = new Attempt(current.Tag, index, term);
 
-    /// <summary>The newest attempt, made here, was refused before append.</summary>
+    /// <summary>Closes the newest attempt, which this member's own core has refused before the append.</summary>
     public void RefuseNewest() => current = default;
 
-    /// <summary>The attempt was refused before append. True if it is the newest one.</summary>
+    /// <summary>
+    /// Closes an attempt that was refused before the append, and returns whether it was the newest attempt.
+    /// </summary>
     public bool Refused(ulong tag)
     {
         if (current.Tag == tag)
@@ -142,27 +176,43 @@ internal sealed class Pending
     }
 
     /// <summary>
-    /// An entry of <paramref name="term"/> committed at <paramref name="index"/>. Terms never decrease along the log,
-    /// so whatever an older term put there or behind can never commit: those attempts are over (P3). So are those
-    /// before it whose place, committed by now, holds an entry of another term in <paramref name="log"/>, be it an
-    /// older one: a later leader may carry an entry of term 7 to where an attempt of term 8 had stood.
-    /// And so are those whose place is applied here though this proposal is not settled: its outcome would be known (a
-    /// snapshot may have carried the state past the place, or the entry there may have left the log).
-    /// True if one was the newest attempt.
+    /// Closes the attempts that can never be applied, now that an entry of <paramref name="term"/> is committed at
+    /// <paramref name="index"/> (rule P3).
     /// </summary>
+    /// <remarks>
+    /// <para>An attempt with a receipt is superseded in each of these cases:</para>
+    /// <list type="bullet">
+    /// <item>Its index is at most <paramref name="applied"/>. If it had been applied there, the proposal would be
+    /// settled by now. This test needs no log, so it also works when a snapshot has skipped the index, or the entry has
+    /// left the log.</item>
+    /// <item>It lies at the committed index or after it, and has an older term. Terms never decrease along a
+    /// log.</item>
+    /// <item>It lies before the committed index, and <paramref name="log"/> has another term there. That may even be an
+    /// older term: a later leader may commit an entry of term 7 where an attempt of term 8 had been.</item>
+    /// </list>
+    /// </remarks>
+    /// <returns>True if the newest attempt was closed.</returns>
     public bool Supersede(long index, long term, ILogTerms? log = null, long applied = 0)
     {
-        bool IsOver(in Attempt a) =>
-            a.Tag != 0
-            && a.HasReceipt
-            && (
-                a.Index <= applied
-                || (
-                    a.Index >= index
-                        ? a.Term < term
-                        : log is not null && a.Index >= log.BaseIndex && log.TermAt(a.Index) != a.Term
-                )
-            );
+        bool IsOver(in Attempt attempt)
+        {
+            if (attempt.Tag == 0 || !attempt.HasReceipt)
+            {
+                return false;
+            }
+
+            if (attempt.Index <= applied)
+            {
+                return true;
+            }
+
+            if (attempt.Index >= index)
+            {
+                return attempt.Term < term;
+            }
+
+            return log is not null && attempt.Index >= log.BaseIndex && log.TermAt(attempt.Index) != attempt.Term;
+        }
 
         earlier?.RemoveAll(a => IsOver(a));
         if (!IsOver(current))
@@ -174,7 +224,7 @@ internal sealed class Pending
         return true;
     }
 
-    /// <summary>Takes every tag without a receipt out of <paramref name="forget"/>.</summary>
+    /// <summary>Removes the tag of each attempt that has no receipt from <paramref name="forget"/>.</summary>
     public void ForgetTags(Dictionary<ulong, Pending> forget)
     {
         if (current.Tag != 0 && !current.HasReceipt)

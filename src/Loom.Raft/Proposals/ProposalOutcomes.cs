@@ -3,12 +3,14 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// Ends proposals by what this replica's own state says of them: the only way in which a caller learns success
-/// (decision 0004).
+/// Completes proposals by what this replica's own state says about them, after an apply or after a snapshot. There is
+/// no other way in which a caller learns of success (decision 0004).
 /// </summary>
 internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
 {
-    /// <summary>An entry of this process was applied here.</summary>
+    /// <summary>
+    /// Completes and settles the proposal of an entry that this process has proposed and this replica has applied.
+    /// </summary>
     public void Applied(in LocalOutcome outcome)
     {
         switch (outcome.Kind)
@@ -23,8 +25,9 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     }
 
     /// <summary>
-    /// A state took the place of entries that were not applied here (P3). What its sessions know is settled. What they
-    /// do not know was not applied there, so it waits on.
+    /// Completes the proposals that the session table of an installed snapshot knows, because their entries will never
+    /// be applied here. A proposal that the table lacks was not applied up to the snapshot, so it keeps waiting (rule
+    /// P3).
     /// </summary>
     public void Installed(long index, SessionInquiry inquiry, SessionResponses responses)
     {
@@ -69,7 +72,8 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                 unsettled.Settle(pending);
                 break;
             case SessionVerdict.SessionExpired when pending.IsOfClient:
-                // No attempt of this replica applies any more. Only the client knows of its attempts elsewhere (P6).
+                // No attempt of this replica can be applied any more. Only the client knows whether it has made
+                // attempts through other replicas (rule P6).
                 unsettled.Complete(pending, RaftErrorCode.OutcomeLost, WriteOutcome.NotApplied, default);
                 unsettled.Settle(pending);
                 break;
@@ -77,12 +81,15 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                 unsettled.RestartSession();
                 break;
             default:
-                Lose(pending);
+                FailAsUnknown(pending);
                 break;
         }
     }
 
-    /// <summary>One decision for each write. Those of an entry are applied together, so they have one verdict.</summary>
+    /// <summary>
+    /// Completes a proposal by what a snapshot's session table says about each of its writes. The writes of an entry
+    /// are applied together, so they have the same verdict.
+    /// </summary>
     private void Finish(Pending pending, long index, SessionDecision?[] decisions)
     {
         SessionDecision decision = decisions[0]!.Value;
@@ -103,8 +110,8 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                 unsettled.Conclude(pending, RaftErrorCode.OutcomeLost);
                 break;
             case SessionVerdict.SessionExpired:
-                // It ended among the entries that were not applied here: what may have been in them before that is not
-                // known, and the rest starts again.
+                // The session has ended among the skipped entries, and an open attempt may have been applied before
+                // that. A proposal without an open attempt starts again in a new session.
                 if (!pending.NoOpenAttempt)
                 {
                     unsettled.Complete(pending, RaftErrorCode.OutcomeLost, WriteOutcome.Unknown, default);
@@ -112,16 +119,17 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
 
                 break;
             default:
-                Lose(pending);
+                FailAsUnknown(pending);
                 break;
         }
     }
 
     /// <summary>
-    /// The window and the floor are ours: a refusal by them means that this sequence was settled without us. Success is
-    /// never said of it (P1).
+    /// Fails a proposal as <c>Unknown</c>, because the session table says that its sequence is outside the window. This
+    /// process sets the window itself, so the sequence must have been settled without its knowledge. That is never
+    /// reported as a success (rule P1).
     /// </summary>
-    private void Lose(Pending pending)
+    private void FailAsUnknown(Pending pending)
     {
         unsettled.Complete(pending, RaftErrorCode.Failed, WriteOutcome.Unknown, default);
         unsettled.Settle(pending);

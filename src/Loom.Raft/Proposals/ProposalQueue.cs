@@ -1,10 +1,13 @@
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// Proposals that wait for a place in the window or for a session, and the count of payload bytes of everything
-/// unsettled: where the bounds of P5 are kept.
-/// What restarts after the end of a session goes first. Abandoned ones are skipped when their turn comes.
+/// Holds the proposals that wait for a sequence or for a session, and enforces the limits on the writes of this process
+/// (rule P5). For that it also counts the payload bytes of all unsettled proposals, queued or not.
 /// </summary>
+/// <remarks>
+/// Proposals that start again after the end of a session go first. An abandoned proposal stays in the queue, and is
+/// skipped when its turn comes.
+/// </remarks>
 internal sealed class ProposalQueue(ReplicaOptions options)
 {
     private readonly Queue<Pending> waiting = new();
@@ -14,9 +17,12 @@ internal sealed class ProposalQueue(ReplicaOptions options)
 
     public int Count => waitingWrites + restarted.Count;
 
-    /// <summary>The reserve lets a full system still delete, compact and change members (S6).</summary>
-    /// <param name="request">What asks for a place.</param>
-    /// <param name="others">Proposals that take a place and are not in this queue.</param>
+    /// <summary>
+    /// Returns whether a request must be refused, because too many writes or bytes are waiting. A reserved request may
+    /// exceed the limits by an eighth, so that a full system can still delete, compact and change members (rule S6).
+    /// </summary>
+    /// <param name="request">The new request.</param>
+    /// <param name="others">The number of proposals that count against the limit but are not in this queue.</param>
     public bool IsFull(ProposalRequest request, int others)
     {
         bool reserved = request.IsReserved;
@@ -32,27 +38,42 @@ internal sealed class ProposalQueue(ReplicaOptions options)
         waitingWrites += pending.Count;
     }
 
-    /// <summary>Counts its bytes until <see cref="Release"/>.</summary>
+    /// <summary>
+    /// Counts a proposal's bytes against the limit until <see cref="Release"/>, without queueing the proposal.
+    /// </summary>
     public void Hold(Pending pending) => bytes += pending.Payload.Length;
 
-    /// <summary>Its bytes are counted already.</summary>
+    /// <summary>
+    /// Queues a proposal whose session has ended, ahead of new ones. Its bytes are still counted from the first time.
+    /// </summary>
     public void Restart(Pending pending) => restarted.Enqueue(pending);
 
-    /// <summary>Its bytes are free again: the proposal is settled, or its caller does not wait any more.</summary>
+    /// <summary>Stops counting a proposal's bytes, because it is settled or its caller has left.</summary>
     public void Release(Pending pending) => bytes -= pending.Payload.Length;
 
-    /// <summary>The next proposal whose caller still waits, if the window has numbers for it.</summary>
+    /// <summary>
+    /// Removes and returns the next proposal whose caller still waits. Returns null if there is none, or the window has
+    /// too few free sequences for it.
+    /// </summary>
     public Pending? Take(PendingProposals window)
     {
-        while ((restarted.Count > 0 ? restarted : waiting) is var queue && queue.TryPeek(out Pending? next))
+        while (restarted.TryPeek(out Pending? next) || waiting.TryPeek(out next))
         {
             if (next.State == PendingState.Waiting && !window.Fits(next.Count))
             {
                 break;
             }
 
-            _ = queue.Dequeue();
-            waitingWrites -= queue == waiting ? next.Count : 0;
+            if (restarted.Count > 0)
+            {
+                _ = restarted.Dequeue();
+            }
+            else
+            {
+                _ = waiting.Dequeue();
+                waitingWrites -= next.Count;
+            }
+
             if (next.State == PendingState.Waiting)
             {
                 return next;
@@ -62,7 +83,7 @@ internal sealed class ProposalQueue(ReplicaOptions options)
         return null;
     }
 
-    /// <summary>Every one that waits; abandoned ones too.</summary>
+    /// <summary>Calls an action for each queued proposal, including abandoned ones.</summary>
     public void ForEach<T>(T arguments, Action<T, Pending> act)
     {
         foreach (Pending pending in waiting)

@@ -3,14 +3,19 @@ using Loom.Raft.Replica;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>
-/// A caller's wish to have a payload applied. The driver makes it, hands it over in <see cref="ProposalRequested"/> and
-/// never touches it until its completion. Until the loop takes it, further writes may join it (P7).
-/// </summary>
-/// <param name="payload">The application's bytes; not changed by anyone from now on.</param>
-/// <param name="deadline">Absolute, ns: then the caller learns NotApplied or Unknown (P3).</param>
-/// <param name="isReserved">It may use the reserve when queues are full (S6): deletes, compactions, revocations, membership.</param>
-/// <param name="caller">The driver's own (a completion source); never read in here.</param>
+/// <summary>A caller's request to have a payload applied.</summary>
+/// <remarks>
+/// The driver creates it, passes it to the replica in a <see cref="ProposalRequested"/> event, and leaves it alone
+/// until its completion. There is one exception: until the loop takes the request, further writes may join it and share
+/// its entry (rule P7).
+/// </remarks>
+/// <param name="payload">The application's bytes. They must not change from now on.</param>
+/// <param name="deadline">The time at which the caller is told <c>NotApplied</c> or <c>Unknown</c> if it has no result
+/// yet, in ns (rule P3).</param>
+/// <param name="isReserved">True if the request may use the reserve of a full queue, as deletes, compactions,
+/// revocations and changes of members do (rule S6).</param>
+/// <param name="caller">The driver's object for the caller, such as a completion source. The replica only passes it
+/// back.</param>
 internal sealed class ProposalRequest(
     ReadOnlyMemory<byte> payload,
     long deadline,
@@ -20,7 +25,9 @@ internal sealed class ProposalRequest(
 {
     private ProposalBody unsealed;
 
-    /// <summary>The first envelope is written into <paramref name="body"/> itself.</summary>
+    /// <summary>
+    /// Creates a request whose first envelope is written into <paramref name="body"/> itself, which saves a copy.
+    /// </summary>
     public ProposalRequest(ProposalBody body, long deadline, bool isReserved, object? caller)
         : this(body.Payload, deadline, isReserved, caller) => unsealed = body;
 
@@ -32,28 +39,42 @@ internal sealed class ProposalRequest(
 
     public object? Caller { get; } = caller;
 
-    /// <summary>Null: the write takes the next place in the session of this process.</summary>
+    /// <summary>
+    /// The id that a remote client has given the write, or null if the write gets the next sequence of this process's
+    /// session.
+    /// </summary>
     public ClientProposal? Client { get; init; }
 
-    /// <summary>The <see cref="ProposalBody.History"/>, until the request has an envelope.</summary>
+    /// <summary>
+    /// The <see cref="ProposalBody.History"/> of the write. It is null once the request has an envelope.
+    /// </summary>
     public int? History => unsealed.History;
 
-    /// <summary>When the caller asked, in ns. Only for reports.</summary>
+    /// <summary>The time at which the caller asked, in ns. Only reports use it.</summary>
     public long Began { get; init; }
 
-    /// <summary>When it first left for a leader elsewhere, in ns; 0: never. Only for reports.</summary>
+    /// <summary>
+    /// The time at which the request was first sent to a remote leader, in ns, or 0 if it never was. Only reports use
+    /// it.
+    /// </summary>
     public long FirstSent { get; set; }
 
-    /// <summary>Further writes may join it. No outcome of these may wait for data, because an entry cannot pause in the middle.</summary>
+    /// <summary>
+    /// True if further writes may join this request. No such write may need a stored value for its outcome, because the
+    /// applier cannot pause in the middle of an entry to wait for data.
+    /// </summary>
     public bool MayShare { get; init; }
 
-    /// <summary>Null: it has one write.</summary>
+    /// <summary>The writes that share this request, or null if no other write has tried to join.</summary>
     public SharedWrites? Shared { get; private set; }
 
-    /// <summary>Its writes.</summary>
+    /// <summary>The number of writes in this request.</summary>
     public int Count => Shared?.Count ?? 1;
 
-    /// <summary>Before the loop has it: adds a write. Returns its number, from 1 on; 0: it does not fit here.</summary>
+    /// <summary>
+    /// Adds another caller's write to this request. It may be called only before the loop has taken the request.
+    /// </summary>
+    /// <returns>The position of the write in the request, from 1 on, or 0 if the write cannot join.</returns>
     public int Join(ReadOnlySpan<byte> write, bool reserved, int? history, object? writer, long began)
     {
         if (!MayShare || reserved != IsReserved || history != History)
@@ -70,7 +91,7 @@ internal sealed class ProposalRequest(
         return Shared.TryAdd(write, writer, began) ? Shared.Count - 1 : 0;
     }
 
-    /// <summary>The loop has it: no further write joins.</summary>
+    /// <summary>Builds the final payload when the loop takes the request. No write may join after that.</summary>
     internal void Close()
     {
         if (Shared is not null)
@@ -80,7 +101,10 @@ internal sealed class ProposalRequest(
         }
     }
 
-    /// <summary>The next envelope leaves this write out. The bytes are copied, because a message may hold the earlier body.</summary>
+    /// <summary>
+    /// Marks one write as withdrawn, so that the next envelope leaves it out. The bytes are copied, because a message
+    /// may still hold the earlier body.
+    /// </summary>
     internal void Withdraw(int part)
     {
         unsealed = new(Payload.Span) { History = History };
@@ -88,10 +112,13 @@ internal sealed class ProposalRequest(
         Payload = unsealed.Payload;
     }
 
-    /// <summary>The proposer's record of it, so that abandoning needs no search.</summary>
+    /// <summary>The proposer's record of this request, so that a caller can abandon it without a search.</summary>
     internal Pending? Pending { get; set; }
 
-    /// <summary>The body of its entry. For another id it is a copy, because logs may hold the earlier body.</summary>
+    /// <summary>
+    /// Returns the body of the request's entry, with an envelope for this id. A second call works on a copy, because
+    /// logs may hold the earlier body.
+    /// </summary>
     internal byte[] Seal(EntryKind kind, ProposalId id, long floor)
     {
         ProposalBody body = unsealed.Bytes is null ? new(Payload.Span) : unsealed;
@@ -100,12 +127,13 @@ internal sealed class ProposalRequest(
     }
 }
 
-/// <summary>How a proposal ended for its caller.</summary>
-/// <param name="Request">Which one.</param>
-/// <param name="Id">Its id, if it got one; with <see cref="WriteOutcome.Unknown"/> it makes a retry safe.</param>
-/// <param name="Error">0: applied here, and <paramref name="Result"/> holds.</param>
-/// <param name="Known">With an error: what is known of the write (P3).</param>
-/// <param name="Result">Index, outcome, the machine's response.</param>
+/// <summary>Tells a caller how its proposal has ended.</summary>
+/// <param name="Request">The caller's request.</param>
+/// <param name="Id">The proposal's id, if it got one. After <see cref="WriteOutcome.Unknown"/>, the id makes a retry
+/// safe.</param>
+/// <param name="Error">The error, or 0 if the write was applied here and <paramref name="Result"/> is valid.</param>
+/// <param name="Known">After an error, says whether the write is certainly not applied, or may be (rule P3).</param>
+/// <param name="Result">The index of the entry, the outcome, and the state machine's response.</param>
 internal readonly record struct ProposalCompletion(
     ProposalRequest Request,
     ProposalId Id,
@@ -114,7 +142,7 @@ internal readonly record struct ProposalCompletion(
     ProposalResult Result
 )
 {
-    /// <summary>Which write of the request.</summary>
+    /// <summary>The position of the caller's write in a shared request, from 0 on.</summary>
     public int Part { get; init; }
 
     public object? Caller => Request.Shared is { } shared ? shared[Part].Caller : Request.Caller;

@@ -4,16 +4,18 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// What the sessions of an installed state are asked about the proposals of this process (P3): entries that would have
-/// given their results never come by here.
+/// The proposals of this process that must be looked up in the session table of an installed snapshot. The entries that
+/// would have given their results are never applied here (rule P3).
 /// </summary>
-/// <param name="Ids">Commands that are not settled.</param>
-/// <param name="Opening">The session on its way, if one is.</param>
+/// <param name="Ids">The ids of the unsettled writes.</param>
+/// <param name="Opening">The owner of the session that this process is opening, or null if it opens none.</param>
 internal sealed record SessionInquiry(IReadOnlyList<ProposalId> Ids, SessionOwner? Opening);
 
-/// <summary>The responses.</summary>
-/// <param name="Decisions">One per id; null: not applied, keep waiting.</param>
-/// <param name="Opened">The session that was on its way, if it is open; else 0.</param>
+/// <summary>What a snapshot's session table says about a <see cref="SessionInquiry"/>.</summary>
+/// <param name="Decisions">One decision for each id, in the same order. It is null if that write was not applied, and
+/// must keep waiting.</param>
+/// <param name="Opened">The id of the session that this process was opening, or 0 if the snapshot does not have
+/// it.</param>
 internal sealed record SessionResponses(IReadOnlyList<SessionDecision?> Decisions, long Opened)
 {
     public static SessionResponses Of(SessionInquiry inquiry, SessionTable sessions)

@@ -4,22 +4,23 @@ using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>
-/// The session of this process (P1, P2). An entry that carries our nonce opens it through the log. When it ended,
-/// another entry opens the next one.
-/// A repeat of that entry opens one more session, which is never used and expires.
-/// </summary>
+/// <summary>Opens the session of this process, and opens another one when that has ended (rules P1 and P2).</summary>
+/// <remarks>
+/// A log entry opens a session, and the entry's index becomes the session's id. The process cannot know that index in
+/// advance, so it recognizes its entry by a random nonce. A retry of the entry may open a second session, which is
+/// never used and expires.
+/// </remarks>
 internal sealed class SessionOpening(ReplicaOptions options, ulong firstNonce)
 {
     private ulong nonce = firstNonce;
 
-    /// <summary>Its id, or 0.</summary>
+    /// <summary>The id of the open session, or 0 if there is none.</summary>
     public long Session { get; private set; }
 
-    /// <summary>The opening entry on its way, or null.</summary>
+    /// <summary>The proposal that is to open the session, or null if none is under way.</summary>
     public Pending? Pending { get; private set; }
 
-    /// <summary>The opening entry to send, or null when one is on its way.</summary>
+    /// <summary>Returns a new proposal that opens a session, or null if one is already under way.</summary>
     public Pending? Begin()
     {
         if (Pending is not null)
@@ -41,11 +42,14 @@ internal sealed class SessionOpening(ReplicaOptions options, ulong firstNonce)
         return Pending;
     }
 
-    /// <summary>By whom the session on its way will have been opened.</summary>
+    /// <summary>The owner that the session being opened will have, or null if none is being opened.</summary>
     public SessionOwner? Owner =>
         Pending is null ? null : new SessionOwner(options.Id, options.Incarnation, (ulong)Pending.Id.Sequence);
 
-    /// <summary>The session on its way was found open, in a state that was installed. Returns its entry.</summary>
+    /// <summary>
+    /// Notes that the session being opened exists under this id, as an applied entry or a snapshot has shown. Returns
+    /// the opening proposal, which can now be settled.
+    /// </summary>
     public Pending Found(long session)
     {
         Pending ours = Pending!;
@@ -54,11 +58,14 @@ internal sealed class SessionOpening(ReplicaOptions options, ulong firstNonce)
         return ours;
     }
 
-    /// <summary>The entry is ours and awaited.</summary>
+    /// <summary>Returns whether this is the envelope of the opening entry that this process waits for.</summary>
     public bool IsOurs(in EnvelopeHeader header) =>
         Pending is not null && header.Id == Pending.Id && (ulong)header.Floor == options.Incarnation;
 
-    /// <summary>An opening entry was applied here. Returns ours if it was that, and the session is open.</summary>
+    /// <summary>
+    /// Takes the outcome of an applied opening entry. If this process was waiting for that entry, the session is now
+    /// open, and the opening proposal is returned. Otherwise it returns null.
+    /// </summary>
     public Pending? Opened(in LocalOutcome outcome)
     {
         if (Pending is null || outcome.Id != Pending.Id)

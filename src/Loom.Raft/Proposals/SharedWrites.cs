@@ -4,33 +4,44 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// Writes of one process that share an entry (P7). Callers add to it while its request waits for the loop, under the lock
-/// of that queue. From <see cref="Close"/> on it is the loop's.
+/// Gathers writes of one process that will share a log entry, and remembers the caller of each (rule P7).
 /// </summary>
+/// <remarks>
+/// Callers add their writes while the request waits in the loop's queue, under the lock of that queue. From
+/// <see cref="Close"/> on, only the loop uses this object.
+/// </remarks>
 internal sealed class SharedWrites
 {
-    /// <summary>One bit of a word for each.</summary>
+    /// <summary>The max number of writes in one entry. Each needs one bit of a 64-bit mask.</summary>
     public const int MaxWrites = 64;
 
-    /// <summary>A larger write costs far more than its entry.</summary>
+    /// <summary>
+    /// The max size of a write that shares an entry. A larger write costs far more than its entry, so sharing would
+    /// save little.
+    /// </summary>
     public const int MaxWriteBytes = 4096;
 
-    /// <summary>The entry fits into one frame, and its array is no large object.</summary>
+    /// <summary>
+    /// The max size of the shared payload. With it, the entry fits into one frame, and its array stays off the large
+    /// object heap.
+    /// </summary>
     private const int MaxBytes = 32 << 10;
 
     private (object? Caller, long Began)[] callers = new (object?, long)[8];
     private byte[] gathered = ArrayPool<byte>.Shared.Rent(MaxBytes);
     private int length;
+
+    /// <summary>Has one bit for each write whose caller has stopped waiting.</summary>
     private ulong left;
 
     public int Count { get; private set; }
 
-    /// <summary>Callers that have not left.</summary>
+    /// <summary>The number of callers that still wait for their results.</summary>
     public int Waiting => Count - (int)ulong.PopCount(left);
 
     public (object? Caller, long Began) this[int part] => callers[part];
 
-    /// <summary>False: the entry is full.</summary>
+    /// <summary>Adds a write, or returns false if the entry has no room for it.</summary>
     public bool TryAdd(ReadOnlySpan<byte> payload, object? caller, long began)
     {
         if (Count == MaxWrites || length + EntryParts.PrefixBytes + payload.Length > MaxBytes)
@@ -50,7 +61,7 @@ internal sealed class SharedWrites
         return true;
     }
 
-    /// <summary>The payload of the entry. Once.</summary>
+    /// <summary>Returns the payload of the shared entry, and frees the buffer. It may be called only once.</summary>
     public ProposalBody Close()
     {
         ProposalBody body = new(gathered.AsSpan(0, length));

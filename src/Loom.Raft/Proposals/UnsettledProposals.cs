@@ -2,14 +2,18 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>
-/// Every proposal of this process that is not settled: those that wait for a number, those that have one, those of
-/// clients, and the entry that opens the session. A proposal ends here: its caller gets the result, and its number is settled.
-/// </summary>
-/// <param name="options">Settings and bounds.</param>
+/// <summary>Holds every proposal of this process that is not settled yet, and ends each of them.</summary>
+/// <remarks>
+/// <para>It holds the proposals that wait for a sequence, those that have one, those of remote clients, and the one
+/// that opens the session.</para>
+/// <para>A proposal ends in two steps. It is <i>completed</i> when its caller gets a result, which may be a timeout. It
+/// is <i>settled</i> when it was applied here or can never be applied, and only then may the session's floor pass
+/// it.</para>
+/// </remarks>
+/// <param name="options">The member's id and its limits.</param>
 /// <param name="forwarder">Follows the attempts of each proposal until it is settled.</param>
-/// <param name="completions">Where results for callers go.</param>
-/// <param name="firstNonce">Random.</param>
+/// <param name="completions">The list to which results for callers are added.</param>
+/// <param name="firstNonce">A random number, from which the nonces of this process's sessions are derived.</param>
 internal sealed class UnsettledProposals(
     ReplicaOptions options,
     Forwarder forwarder,
@@ -17,7 +21,7 @@ internal sealed class UnsettledProposals(
     ulong firstNonce
 )
 {
-    /// <summary>Sequences in flight per session (P1).</summary>
+    /// <summary>The max number of sequences that a session may have in flight (rule P1).</summary>
     private const int Window = 1024;
 
     private readonly PendingProposals numbered = new(Window);
@@ -26,12 +30,14 @@ internal sealed class UnsettledProposals(
     private readonly List<Pending> drained = [];
     private readonly Dictionary<ProposalId, Pending> ofClients = [];
 
-    /// <summary>The session of this process, or 0.</summary>
+    /// <summary>The id of this process's session, or 0 while it has none.</summary>
     public long Session => opening.Session;
 
     public long Count => queue.Count + (numbered.Next - numbered.Floor) + ofClients.Count;
 
-    /// <summary>The proposal that has been on its way for the longest time, roughly. It is null if none is on its way.</summary>
+    /// <summary>
+    /// Roughly the proposal that has been in flight for the longest time, or null if none is in flight.
+    /// </summary>
     public Pending? Oldest
     {
         get
@@ -46,19 +52,23 @@ internal sealed class UnsettledProposals(
         }
     }
 
-    /// <summary>The unsettled proposal with this id, or null.</summary>
+    /// <summary>Returns the unsettled proposal with this id, or null.</summary>
     public Pending? Find(ProposalId id) =>
         Session != 0 && id.Session == Session ? numbered.Find(id.Sequence) : ofClients.GetValueOrDefault(id);
 
     public bool IsFull(ProposalRequest request) => queue.IsFull(request, ofClients.Count);
 
+    /// <summary>Queues a write of this process. It gets its id later, from <see cref="Next"/>.</summary>
     public void Add(ProposalRequest request)
     {
         Pending pending = Begin(EntryKind.Command, request.Payload, request);
         queue.Enqueue(pending);
     }
 
-    /// <summary>A write that has its id from a client, so it is ready for the leader (P6).</summary>
+    /// <summary>
+    /// Adds a write that a remote client has numbered, and returns its proposal, which can go to the leader at once
+    /// (rule P6).
+    /// </summary>
     public Pending Add(ProposalRequest request, in ClientProposal client)
     {
         // A client repeats a write only after it has given up the earlier call.
@@ -76,14 +86,16 @@ internal sealed class UnsettledProposals(
             Id = client.Id,
             Body = request.Seal(client.Kind, client.Id, client.Floor),
         };
-        request.Pending = ofClients[client.Id] = pending;
+        ofClients[client.Id] = pending;
+        request.Pending = pending;
         queue.Hold(pending);
         return pending;
     }
 
     /// <summary>
-    /// The next proposal for the leader, with its number, as far as the window allows. Without a session, it is the
-    /// entry that opens one. Null: none may go now.
+    /// Gives the next waiting proposal its id and its envelope, and returns it. While there is no session, it returns
+    /// the proposal that opens one. It returns null if nothing waits, or the window is full, or the opening is under
+    /// way.
     /// </summary>
     public Pending? Next()
     {
@@ -100,10 +112,15 @@ internal sealed class UnsettledProposals(
         return pending;
     }
 
-    /// <summary>The entry opens a session that this process waits for: its own, or that of a client.</summary>
+    /// <summary>
+    /// Returns whether this process waits for the opening entry with this envelope, for its own session or for a
+    /// client's.
+    /// </summary>
     public bool Opens(in EnvelopeHeader header) => opening.IsOurs(header) || ofClients.ContainsKey(header.Id);
 
-    /// <summary>An entry that opens a session was applied here; perhaps this process waits for it.</summary>
+    /// <summary>
+    /// Takes the outcome of an applied opening entry, and starts to use its session if this process was waiting for it.
+    /// </summary>
     public void Opened(in LocalOutcome outcome)
     {
         if (opening.Opened(outcome) is { } entry)
@@ -112,7 +129,10 @@ internal sealed class UnsettledProposals(
         }
     }
 
-    /// <summary>What to ask a state that takes the place of entries which were not applied here.</summary>
+    /// <summary>
+    /// Returns the proposals that must be looked up in a snapshot's session table, because the snapshot replaces
+    /// entries that were not applied here.
+    /// </summary>
     public SessionInquiry Inquire()
     {
         List<ProposalId> ids = new();
@@ -124,12 +144,15 @@ internal sealed class UnsettledProposals(
             }
         }
 
-        // An opening of a client is not asked for. It is sent again, and opens another session.
+        // A client's request to open a session is not looked up. It is retried, and opens another session.
         ids.AddRange(ofClients.Keys.Where(static id => id.Session != 0));
         return new SessionInquiry(ids, opening.Owner);
     }
 
-    /// <summary>The session that was on its way at the inquiry is open in the state.</summary>
+    /// <summary>
+    /// Starts to use a session that an installed snapshot contains, if it is still the one that this process is
+    /// opening.
+    /// </summary>
     public void Found(SessionInquiry inquiry, long session)
     {
         if (opening.Owner == inquiry.Opening)
@@ -138,12 +161,16 @@ internal sealed class UnsettledProposals(
         }
     }
 
-    /// <summary>Refuses a request that is in no list yet.</summary>
+    /// <summary>Fails a request as <c>NotApplied</c> before it was added.</summary>
     public void Refuse(ProposalRequest request, RaftErrorCode code) =>
         Complete(new ProposalCompletion(request, default, code, WriteOutcome.NotApplied, default), null);
 
-    /// <summary>Gives the callers that still wait their results. The proposal stays until it is settled (P1).</summary>
-    /// <remarks>If a shared entry was applied, <paramref name="parts"/> has what each of its writes did.</remarks>
+    /// <summary>
+    /// Gives the callers that still wait their results. The proposal stays until it is settled (rule P1).
+    /// </summary>
+    /// <remarks>
+    /// If a shared entry was applied, <paramref name="parts"/> has the outcome of each of its writes.
+    /// </remarks>
     public void Complete(
         Pending pending,
         RaftErrorCode error,
@@ -161,8 +188,9 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// One of several callers of a shared entry stops waiting. If no attempt is open, its write is withdrawn, and so not
-    /// applied (P3). The others keep their numbers, and so their order.
+    /// Completes one of several callers of a shared entry, which has stopped waiting. If no attempt is open, its write
+    /// is withdrawn, so the caller can be told <c>NotApplied</c> (rule P3). The other writes keep their sequences, and
+    /// so their order.
     /// </summary>
     public void Leave(Pending pending, int part)
     {
@@ -176,11 +204,14 @@ internal sealed class UnsettledProposals(
         if (withdraws)
         {
             request.Withdraw(part);
-            pending.Body = pending.Body.IsEmpty ? default : request.Seal(pending.Kind, pending.Id, numbered.Floor);
+            if (!pending.Body.IsEmpty)
+            {
+                pending.Body = request.Seal(pending.Kind, pending.Id, numbered.Floor);
+            }
         }
     }
 
-    /// <summary>The outcome of this number is known for good.</summary>
+    /// <summary>Forgets a proposal whose outcome is final, which frees its sequences and its bytes.</summary>
     public void Settle(Pending pending)
     {
         forwarder.Forget(pending, PendingState.Settled);
@@ -196,8 +227,8 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// The caller stops waiting. NotApplied only if no attempt is open (P3); then the sequence is settled: it will not
-    /// be sent again.
+    /// Fails the callers of a proposal with an error. If no attempt is open, they are told <c>NotApplied</c>, and the
+    /// proposal is settled so that it is never sent again. Otherwise they are told <c>Unknown</c> (rule P3).
     /// </summary>
     public void Conclude(Pending pending, RaftErrorCode code)
     {
@@ -215,12 +246,13 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// Our session ended at an entry that we applied just now. Everything of it that was applied came earlier in the
-    /// log and was completed;
-    /// everything that comes later is refused on every replica. So what is unsettled was not applied and never will be
-    /// under its old id:
-    /// it starts again under a new session, without a chance of applying twice (P1).
+    /// Queues the unsettled writes whose callers still wait for a new session, because this process's session has
+    /// ended.
     /// </summary>
+    /// <remarks>
+    /// The writes get new ids, and yet none can be applied twice (rule P1). Each write that the old session did apply
+    /// came earlier in the log, and is already completed. Each later copy with an old id is refused by every replica.
+    /// </remarks>
     public void RestartSession()
     {
         opening.End();
@@ -242,8 +274,8 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// Calls for everything that has its id: proposals and the entry that opens the session. The arguments come apart
-    /// from the function, so that frequent walks allocate nothing.
+    /// Calls an action for each proposal that has its id, including the one that opens the session. The arguments are
+    /// passed apart from the action, so that frequent calls allocate no closure.
     /// </summary>
     public void ForEachNumbered<T>(T arguments, Action<T, Pending> act)
     {
@@ -260,14 +292,14 @@ internal sealed class UnsettledProposals(
             act(arguments, entry);
         }
 
-        // A dictionary allows removals during a walk, and the function adds nothing.
+        // The action may remove proposals, which a dictionary allows during an enumeration. It never adds one.
         foreach (Pending pending in ofClients.Values)
         {
             act(arguments, pending);
         }
     }
 
-    /// <summary>Calls for everything that waits for a number.</summary>
+    /// <summary>Calls an action for each proposal that still waits for a sequence.</summary>
     public void ForEachWaiting<T>(T arguments, Action<T, Pending> act) => queue.ForEach(arguments, act);
 
     private static ProposalId IdOf(ProposalId first, int part) => first with { Sequence = first.Sequence + part };

@@ -1,12 +1,16 @@
 namespace Loom.Raft.Quorums;
 
-/// <summary>
-/// The arithmetic of one configuration (E5). One rule serves commit, check-quorum, pre-vote and ReadIndex:
-/// <see cref="Reached"/>.
-/// Votes use the majorities alone, <see cref="Elected"/>: they intersect every CommitQuorum, and a repaired cluster can
-/// still elect.
-/// Members have positions, in the order of their ids; values of any kind are arrays over these positions.
-/// </summary>
+/// <summary>Decides which sets of members are a quorum in one configuration (rule E5).</summary>
+/// <remarks>
+/// <para>A quorum is a majority of the voters. While the voters change, the configuration is <i>joint</i>, and needs a
+/// majority of its old half and one of its new half. If the placement goal asks for it, a quorum must also have voters
+/// in two datacenters.</para>
+/// <para><see cref="Reached"/> applies that one rule to commits, check-quorum, pre-votes and read indexes. A real vote
+/// needs only the majorities (<see cref="Elected"/>). They have a voter in common with every quorum, and a repaired
+/// cluster can still elect a leader.</para>
+/// <para>Each member has a <i>position</i>, in the order of the ids. The methods take one value for each position, such
+/// as a log index or a time.</para>
+/// </remarks>
 internal sealed class CommitQuorum
 {
     private readonly MemberId[] ids;
@@ -43,35 +47,41 @@ internal sealed class CommitQuorum
 
     public Configuration Configuration { get; }
 
-    /// <summary>Ids by position: all members, and voters that are leaving.</summary>
+    /// <summary>The member ids by position. They include the voters that a joint configuration removes.</summary>
     public ReadOnlySpan<MemberId> Ids => ids;
 
     public int Count => ids.Length;
 
-    /// <summary>Position of a member, or -1.</summary>
+    /// <summary>Returns the position of a member, or -1 if the configuration does not have it.</summary>
     public int PositionOf(MemberId id)
     {
         int at = Array.BinarySearch(ids, id);
         return at < 0 ? -1 : at;
     }
 
-    /// <summary>Votes and counts, in either half.</summary>
+    /// <summary>Returns whether the member at a position is a voter, in either half of a joint configuration.</summary>
     public bool IsVoter(int position) => position >= 0 && voters[position];
 
-    /// <summary>True when this member alone is a CommitQuorum: no other member is asked.</summary>
+    /// <summary>
+    /// Returns whether the member at a position is a quorum by itself, so that it need not ask any other member.
+    /// </summary>
     public bool IsSoleVoter(int position) =>
         incoming.Length == 1 && incoming[0] == position && outgoing.Length == 0 && !twoDatacenters;
 
     /// <summary>
-    /// The largest value that a CommitQuorum reaches: a majority of each half and, where the goal asks for it, two
-    /// datacenters in each half. Not in the old half if voters whose place is not known any more would have to be one
-    /// of them: they leave because they are lost, and nothing would commit again, not even that they left. Whatever
-    /// commits is in two datacenters all the same, by the new half.
+    /// Returns the largest value that all members of some quorum have reached. For three voters that have flushed up to
+    /// 7, 9 and 4, that is 7.
     /// </summary>
+    /// <remarks>
+    /// If the goal is two datacenters, each half of a joint configuration needs them. The old half is exempt if it
+    /// could have two only through leaving voters, whose datacenter the configuration no longer names. Such voters
+    /// leave because they are lost, so nothing would ever commit again, not even their removal. The new half still puts
+    /// each commit in two datacenters.
+    /// </remarks>
     public long Reached(ReadOnlySpan<long> values)
     {
-        // Each condition is monotone (more members never break it), so the largest value that satisfies all is the
-        // smallest of their largest ones.
+        // More members never break a condition. So the largest value that meets all conditions is the smallest of the
+        // values that each condition allows.
         long reached = Elected(values);
         if (twoDatacenters)
         {
@@ -86,7 +96,7 @@ internal sealed class CommitQuorum
         return reached;
     }
 
-    /// <summary>Whether all other members together are a CommitQuorum.</summary>
+    /// <summary>Returns whether the remaining members are still a quorum if the given ones are lost.</summary>
     public bool IsReachedWithout(IEnumerable<MemberId> lost)
     {
         long[] alive = new long[Count];
@@ -102,10 +112,13 @@ internal sealed class CommitQuorum
         return Reached(alive) >= 1;
     }
 
-    /// <summary>The largest value that a majority of each half reaches (E5: what an election needs).</summary>
+    /// <summary>
+    /// Returns the largest value that a majority of each half has reached, whatever their datacenters. That is all that
+    /// an election needs (rule E5).
+    /// </summary>
     public long Elected(ReadOnlySpan<long> values)
     {
-        // A joint configuration needs both majorities (thesis 4.3). An empty old half restrains nothing.
+        // A joint configuration needs both majorities (Raft thesis, section 4.3). An empty old half sets no limit.
         return incoming.Length == 0
             ? long.MinValue
             : Math.Min(Majority.Reached(incoming, values), Majority.Reached(outgoing, values));
@@ -115,8 +128,8 @@ internal sealed class CommitQuorum
         Array.TrueForAll(outgoing, voter => datacenters[voter] != TwoDatacenters.UnknownPlace);
 
     /// <summary>
-    /// Datacenters are numbered from 1; who is no member (a leaving voter) keeps
-    /// <see cref="TwoDatacenters.UnknownPlace"/>.
+    /// Returns a number from 1 on for the datacenter of each position. A leaving voter that is no longer among the
+    /// members gets <see cref="TwoDatacenters.UnknownPlace"/>.
     /// </summary>
     private int[] NumberDatacenters(Configuration configuration)
     {

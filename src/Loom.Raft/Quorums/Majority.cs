@@ -1,16 +1,21 @@
 namespace Loom.Raft.Quorums;
 
-/// <summary>More than half of a set of voters, over values such as match indexes, rounds, times or votes.</summary>
+/// <summary>
+/// Finds the value that more than half of the voters have reached, such as a log index, a round, a time or a vote.
+/// </summary>
 internal static class Majority
 {
     /// <summary>
-    /// The largest value that more than half of the voters reach: with match indexes, what a majority holds; with votes
-    /// (1 yes, 0 open, -1 no),
-    /// 1 = won, 0 = open, -1 = lost. Every voter is looked at, never only the first ones that responded.
+    /// Returns the largest value that more than half of the voters have reached. It looks at every voter, and not only
+    /// at the first that have responded.
     /// </summary>
-    /// <param name="voters">Positions of the voters in <paramref name="values"/>. None: <see cref="long.MaxValue"/>, so
-    /// that an absent half of a joint configuration restrains nothing.</param>
-    /// <param name="values">One value per member.</param>
+    /// <remarks>
+    /// For flushed indexes, the result is the index up to which a majority has the log. For votes, with 1 for yes, 0
+    /// for no response and -1 for no, the result is 1 if the election is won, 0 if it is open, and -1 if it is lost.
+    /// </remarks>
+    /// <param name="voters">The positions of the voters in <paramref name="values"/>. If there are none, the result is
+    /// long.MaxValue, so that the absent old half of a configuration sets no limit.</param>
+    /// <param name="values">One value for each member.</param>
     public static long Reached(ReadOnlySpan<int> voters, ReadOnlySpan<long> values)
     {
         if (voters.IsEmpty)
@@ -18,7 +23,7 @@ internal static class Majority
             return long.MaxValue;
         }
 
-        // Insertion sort, descending: voters are few, and this runs on every acknowledgement.
+        // Sort in descending order by insertion, because voters are few and this runs for every acknowledgement.
         Span<long> sorted = voters.Length <= 32 ? stackalloc long[voters.Length] : new long[voters.Length];
         for (int i = 0; i < voters.Length; i++)
         {

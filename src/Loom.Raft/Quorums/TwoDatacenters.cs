@@ -1,23 +1,24 @@
 namespace Loom.Raft.Quorums;
 
 /// <summary>
-/// The datacenter rule of <see cref="PlacementGoal.TwoDatacenters"/>: voters of at least two datacenters.
+/// The rule of <see cref="PlacementGoal.TwoDatacenters"/>, by which a quorum must have voters in at least two
+/// datacenters.
 /// </summary>
 internal static class TwoDatacenters
 {
     /// <summary>
-    /// Number of the datacenter of a leaving voter of whom the configuration tells none: it never counts as a second
-    /// one.
+    /// The datacenter number of a leaving voter whose datacenter the configuration no longer names. It never counts as
+    /// one of the two.
     /// </summary>
     public const int UnknownPlace = 0;
 
     /// <summary>
-    /// The largest value that voters of two different datacenters reach; <see cref="long.MinValue"/> if all voters
-    /// stand in one: such a goal can never be met.
+    /// Returns the largest value that voters in two different datacenters have reached. It is long.MinValue if all
+    /// voters are in one datacenter, so that the goal can never be met, and long.MaxValue if there are no voters.
     /// </summary>
-    /// <param name="voters">Positions of the voters.</param>
-    /// <param name="datacenters">Number of the datacenter of each member, by position.</param>
-    /// <param name="values">One value per member.</param>
+    /// <param name="voters">The positions of the voters.</param>
+    /// <param name="datacenters">The number of each member's datacenter, by position.</param>
+    /// <param name="values">One value for each member, by position.</param>
     public static long Reached(ReadOnlySpan<int> voters, ReadOnlySpan<int> datacenters, ReadOnlySpan<long> values)
     {
         if (voters.IsEmpty)
@@ -25,7 +26,7 @@ internal static class TwoDatacenters
             return long.MaxValue;
         }
 
-        // The best value, and the best value of any other datacenter than that one.
+        // Find the highest value, and the highest value outside the datacenter that has it.
         long best = long.MinValue;
         int bestDatacenter = -1;
         long second = long.MinValue;
@@ -56,7 +57,7 @@ internal static class TwoDatacenters
         return second;
     }
 
-    /// <summary>Whether voters whose place is known stand in two datacenters.</summary>
+    /// <summary>Returns whether the voters are in at least two known datacenters.</summary>
     public static bool CanBeReached(ReadOnlySpan<int> voters, ReadOnlySpan<int> datacenters)
     {
         int first = UnknownPlace;
@@ -68,7 +69,10 @@ internal static class TwoDatacenters
                 return true;
             }
 
-            first = first == UnknownPlace ? datacenter : first;
+            if (first == UnknownPlace)
+            {
+                first = datacenter;
+            }
         }
 
         return false;

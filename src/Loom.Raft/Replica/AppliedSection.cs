@@ -5,15 +5,19 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// What the applier keeps beside the machine's state, as the opaque section of a <see cref="StatePosition"/>: travels
-/// in checkpoints and snapshots.
+/// Encodes what the applier must save beside the state machine's own state: the sessions, the apply hash, the cluster
+/// time and the lineage. Checkpoints and snapshots carry these bytes as the opaque section of a
+/// <see cref="StatePosition"/>.
+/// </summary>
+/// <remarks>
 /// <code>
-/// u8 version = 1 | u128 apply hash (S5) | i64 cluster time (T5) | lineage (H1)
+/// u8 version = 1 | u128 apply hash (rule S5) | i64 cluster time (rule T5) | lineage (rule H1)
 /// session table (SessionTableCodec), to the end
 /// all integers little-endian
 /// </code>
-/// The code that stores the section checks its bytes. Decoding checks only whether the values make sense.
-/// </summary>
+/// <para>The code that stores the section verifies its bytes. Decoding checks only whether the values make
+/// sense.</para>
+/// </remarks>
 internal static class AppliedSection
 {
     private const byte Version = 1;
@@ -29,9 +33,12 @@ internal static class AppliedSection
         return [.. writer.Written, .. sessions.Serialize()];
     }
 
-    /// <summary>Fills the session table and returns the rest.</summary>
-    /// <exception cref="RaftException">Corruption or CannotOpen: not such a section, or one of a newer version
-    /// (decision 0030).</exception>
+    /// <summary>
+    /// Replaces the content of <paramref name="sessions"/> with the section's table, and returns the section's hash and
+    /// time.
+    /// </summary>
+    /// <exception cref="RaftException">The code is Corruption if the bytes are no such section, and CannotOpen if a
+    /// newer version wrote them (decision 0030).</exception>
     public static (UInt128 ApplyHash, long ClusterTime) Decode(ReadOnlySpan<byte> bytes, SessionTable sessions) =>
         Decode(bytes, sessions, out _);
 
@@ -74,8 +81,8 @@ internal static class AppliedSection
         return (BinaryPrimitives.ReadUInt128LittleEndian(bytes[1..]), clusterTime);
     }
 
-    /// <summary>The cluster time alone, of a section that is whole.</summary>
-    /// <exception cref="RaftException">As <see cref="Decode(ReadOnlySpan{byte}, SessionTable)"/>.</exception>
+    /// <summary>Returns the cluster time in a section, after checking that the whole section can be decoded.</summary>
+    /// <exception cref="RaftException">The section is damaged, or a newer version wrote it.</exception>
     public static long ClusterTimeOf(ReadOnlySpan<byte> bytes) => Decode(bytes, new SessionTable()).ClusterTime;
 
     private static RaftException Damaged(string what) =>

@@ -4,9 +4,13 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// The state machine's state on this member, from the loop's side: which entries the applier gets, whether the state
-/// equals that of the majority (S5), and which state takes its place.
+/// Manages the applier from the loop's side. It hands out committed entries, passes the results to the waiting writes
+/// and reads, and replaces the state with a snapshot when that is needed.
 /// </summary>
+/// <remarks>
+/// It holds no state of the application. It also checks that this replica's hash equals that of the majority, and stops
+/// handing out entries if it does not (rule S5).
+/// </remarks>
 internal sealed class AppliedState(
     RaftCore core,
     ConsensusDriver consensus,
@@ -19,16 +23,25 @@ internal sealed class AppliedState(
     ReplicaEffects effects
 )
 {
-    /// <summary>A damaged entry that another member has only in its state (L11). 0: there was none.</summary>
+    /// <summary>
+    /// The index of a damaged entry that no other log has, but another member's state contains. Only a snapshot can get
+    /// this replica past it (rule L11). It is 0 if there was none.
+    /// </summary>
     private long compactedEntry;
 
-    /// <summary>The applier cannot go on with this state. A member that has got further has a better one (S9).</summary>
+    /// <summary>
+    /// True while the applier is stuck because this state has lost data that the next entries need. The snapshot of a
+    /// member that has got further then helps (rule S9).
+    /// </summary>
     public bool LacksData { get; set; }
 
-    /// <summary>When <see cref="Advance"/> is due.</summary>
+    /// <summary>The time at which <see cref="Advance"/> must be called at the latest, in ns.</summary>
     public long NextDeadline => stateSwitch.IsUnderWay ? long.MaxValue : exchange.NextTick;
 
-    /// <summary>Hands committed entries to the applier, or the state that is to replace the present one.</summary>
+    /// <summary>
+    /// Hands the applier the newly committed entries, or a snapshot that is to replace its state. Call it once in each
+    /// step.
+    /// </summary>
     public void Advance(long now)
     {
         Compare(now);
@@ -43,14 +56,16 @@ internal sealed class AppliedState(
         reads.ServeLeased(applyQueue.Applied);
     }
 
-    /// <summary>The applier finished a batch.</summary>
+    /// <summary>
+    /// Takes the result of an applied batch, and completes the writes and reads that have waited for it.
+    /// </summary>
     public void OnApplied(long now, AppliedBatch batch)
     {
         applyQueue.Done(batch);
         exchange.Applied(now, core.Term, core.Configuration, batch.Marks);
 
-        // After the state was found to be wrong, the outcomes of calls in flight are not reported. The sessions of the
-        // state that replaces it settle these calls (P3).
+        // The outcomes of a wrong state must not reach callers. They get their results later, from the session table of
+        // the snapshot that replaces this state (rule P3).
         if (!exchange.IsQuarantined)
         {
             foreach (LocalOutcome outcome in batch.Local)
@@ -65,8 +80,8 @@ internal sealed class AppliedState(
     }
 
     /// <summary>
-    /// The state jumped over entries that were never applied here. Callers that wait for one of them are settled by
-    /// the sessions of the new state (P3).
+    /// Continues from a snapshot that the applier has switched to. Callers that wait for a skipped entry get their
+    /// results from the snapshot's session table (rule P3).
     /// </summary>
     public void OnInstalled(long now, SnapshotInstalled installed)
     {
@@ -79,10 +94,12 @@ internal sealed class AppliedState(
         TellApplied(now);
     }
 
-    /// <summary>
-    /// A damaged entry has no copy (L11). If it is applied, a checkpoint takes its place, and members that lack it get a
-    /// snapshot. If another member's state holds it, this member takes a snapshot. Otherwise this member cannot go on.
-    /// </summary>
+    /// <summary>Handles a damaged log entry of which no member has sent a copy (rule L11).</summary>
+    /// <remarks>
+    /// If a checkpoint here contains the entry, the log is cut up to it, and members that lack it get a snapshot. If
+    /// another member's state contains it, this member asks for a snapshot. Otherwise this member cannot go on, and
+    /// fails once all members have responded.
+    /// </remarks>
     public void OnEntryLost(long now, EntriesFetched lost)
     {
         if (lost.First <= checkpoints.Index && !exchange.IsQuarantined)
@@ -106,8 +123,9 @@ internal sealed class AppliedState(
     }
 
     /// <summary>
-    /// S5. While the applier switches to another state nothing is checked: what was reported is of the one that goes,
-    /// and a verdict would meet the one that comes.
+    /// Compares this replica's hashes with those of the others, and fails all reads if its state turns out to be wrong
+    /// (rule S5). It waits while the applier switches to a snapshot, because a verdict on the old state would hit the
+    /// new one.
     /// </summary>
     private void Compare(long now)
     {

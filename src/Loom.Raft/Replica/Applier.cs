@@ -8,53 +8,97 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Applies committed entries in order: verifies each body (L10), lets the sessions decide (P1), hands the rest to the
-/// machine, folds the hash (S5).
-/// Runs on the applier's thread in production and inline in the simulator; it shares nothing with the loop but the
-/// values it takes and gives.
-/// A pure function of (state, entries): how the entries are cut into works changes nothing (T4).
+/// Applies committed entries to the state machine in log order, and skips each write that was applied before.
 /// </summary>
+/// <remarks>
+/// <para>All replicas must reach the same state from the same log, although that log may hold a retried write several
+/// times. So the applier takes each entry through the same steps:</para>
+/// <list type="number">
+/// <item>It verifies the checksum that the proposer has made, so that a damaged write is never applied (rule
+/// L10).</item>
+/// <item>It asks the <see cref="SessionTable"/> whether the write's id is new. A repeat gets the outcome of the first
+/// copy, and the state machine never sees it (rule P1).</item>
+/// <item>It gathers the new writes, lets the state machine apply them as one batch, and records their outcomes in the
+/// session table.</item>
+/// <item>It adds the result to a rolling hash. Replicas compare that hash, and so notice if their states differ (rule
+/// S5).</item>
+/// </list>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>The result depends only on the state and the entries. How the entries are split into batches changes nothing,
+/// because each replica splits them differently (rule T4).</item>
+/// <item>The session table is saved in each checkpoint and snapshot, at the same index as the state. So a retry is also
+/// recognized after a restart, and by a member that started from a snapshot (rule P2).</item>
+/// </list>
+/// <para>In production the applier has its own thread, and the simulator calls it inline. It gets an
+/// <see cref="ApplyWork"/> from the loop and returns an <see cref="AppliedBatch"/>, and shares nothing else with the
+/// loop.</para>
+/// </remarks>
 internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sessions)
 {
+    /// <summary>
+    /// The verdict and the outcome of each write of the current batch. An entry without a write also has one item.
+    /// </summary>
     private Decided[] decided = new Decided[256];
+
+    /// <summary>
+    /// The new writes that wait for the next call of the state machine. The first <see cref="gathered"/> items are in
+    /// use.
+    /// </summary>
     private CommittedEntry[] batch = new CommittedEntry[256];
+
     private ApplyResult[] results = new ApplyResult[256];
+
+    /// <summary>For each gathered write, the position of its item in <see cref="decided"/>.</summary>
     private int[] positions = new int[256];
+
     private readonly List<ReadOnlyMemory<byte>> payloads = [];
 
-    // Where the decisions of each entry begin, and behind the last entry their end. A shared entry has one for each write.
+    /// <summary>
+    /// For each entry of the batch, the position of its first item in <see cref="decided"/>, and at the end the number
+    /// of all items. A shared entry has one item for each write.
+    /// </summary>
     private readonly List<int> starts = [];
     private readonly List<StateMark> marks = [];
     private int gathered;
     private HeaviestEntry heaviest;
     private volatile Lineage lineage = Lineage.Empty;
 
-    /// <summary>Any thread. It covers an entry before the machine shows that entry to a reader (H1).</summary>
+    /// <summary>
+    /// Identifies the history that this state belongs to. Any thread may read it, and it covers an entry before the
+    /// state machine shows that entry to a reader (rule H1).
+    /// </summary>
     public Lineage Lineage => lineage;
 
-    /// <summary>Index of the last applied entry.</summary>
+    /// <summary>The index of the last applied entry.</summary>
     public long AppliedIndex { get; private set; }
 
-    /// <summary>Its term.</summary>
+    /// <summary>The term of the last applied entry.</summary>
     public long AppliedTerm { get; private set; }
 
-    /// <summary>Its cluster time (T5).</summary>
+    /// <summary>The cluster time in the last applied entry, in ns (rule T5).</summary>
     public long ClusterTime { get; private set; }
 
-    /// <summary>Rolling hash over everything applied (S5).</summary>
+    /// <summary>
+    /// The rolling hash of all that was applied. At the same index, it is equal on all healthy replicas (rule S5).
+    /// </summary>
     public UInt128 ApplyHash { get; private set; }
 
-    /// <summary>At every multiple of it the hash is marked, to be compared with the other members' (S5).</summary>
+    /// <summary>
+    /// The number of entries between two comparisons of the hash with the other members. The hash is reported at each
+    /// index that is a multiple of it (rule S5).
+    /// </summary>
     public long MarkInterval { get; init; } = 4096;
 
     /// <summary>
-    /// Told (index, hash) of every entry, in order: what a checker compares between replicas. Null in production.
+    /// A callback that gets the index and the hash of every applied entry, in order, so that a test can compare
+    /// replicas. It is null in production.
     /// </summary>
     public Action<long, UInt128>? Observer { get; set; }
 
     /// <summary>
-    /// Opens the machine at its newest checkpoint, with the sessions that belong to it; call once, before everything
-    /// else. The log must go on from there: <see cref="OpenedState.Check"/>.
+    /// Opens the state machine at its newest checkpoint, and restores the sessions of that checkpoint. Call it once,
+    /// before all else. Then verify with <see cref="OpenedState.Check"/> that the log continues from there.
     /// </summary>
     public OpenedState Open(StateOrigin origin)
     {
@@ -69,15 +113,19 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// Begins a checkpoint of what is applied now, between two works. False: one is under way.
-    /// <paramref name="completed"/> is called once, from any thread, and must only signal.
-    /// It cannot be ahead of the log (L9): only what is durable here is ever applied.
+    /// Starts a checkpoint of the current state. Call it between two batches. The checkpoint cannot be ahead of the
+    /// log, because only flushed entries are applied (rule L9).
     /// </summary>
+    /// <param name="completed">Is called once when the checkpoint is durable or has failed, from any thread. It must
+    /// only signal.</param>
+    /// <returns>False if another checkpoint is still under way.</returns>
     public bool BeginCheckpoint(Action<Exception?> completed) => machine.BeginCheckpoint(Position(), completed);
 
     /// <summary>
-    /// Takes the space that applying a work may need (S6). False: there is none; ask again before applying it.
+    /// Reserves the disk space that a batch may need, so that the disk never fills in the middle of an entry (rule S6).
     /// </summary>
+    /// <returns>False if the batch cannot be applied yet, for the reason in <paramref name="obstacle"/>. Call it again
+    /// before applying the batch.</returns>
     public bool TryReserve(ApplyWork work, out string? obstacle)
     {
         for (int i = 0; i < work.Entries.Count; i++)
@@ -92,42 +140,48 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             }
         }
 
-        bool there = machine.TryReserve(CollectionsMarshal.AsSpan(payloads), out obstacle);
+        bool isReserved = machine.TryReserve(CollectionsMarshal.AsSpan(payloads), out obstacle);
         payloads.Clear();
-        return there;
+        return isReserved;
     }
 
     /// <inheritdoc cref="IReplicatedStateMachine.LacksData"/>
     public bool LacksData => machine.LacksData;
 
-    /// <summary>The state as it is now, between two works; null: there is none yet.</summary>
+    /// <summary>
+    /// Returns a snapshot of the current state, or null if nothing was applied yet. Call it between two batches.
+    /// </summary>
     public IStateSnapshot? Capture() => AppliedIndex == 0 ? null : machine.CaptureSnapshot(Position());
 
-    /// <summary>A checkpoint would give space back.</summary>
+    /// <summary>True if a checkpoint would free disk space.</summary>
     public bool WantsCheckpoint => machine.WantsCheckpoint;
 
     /// <summary>
-    /// Of the work that was applied last, the entry that made the machine do the most; index 0: none did anything.
+    /// The entry of the last batch that caused the most work for the state machine. Its index is 0 if no entry reached
+    /// the state machine.
     /// </summary>
     public HeaviestEntry Heaviest => heaviest;
 
-    /// <summary>The entries of the last batch. A shared one counts once for each of its writes (P7).</summary>
+    /// <summary>
+    /// The number of entries in the last batch, where a shared entry counts once for each of its writes (rule P7).
+    /// </summary>
     public int LastWrites => starts[^1];
 
-    /// <summary>What an entry asked for, in words.</summary>
+    /// <summary>Returns a few words on what a command entry asks for, for a log message.</summary>
     public string Describe(in Entry entry) =>
         Envelope.CountOf(entry.Body.Span) is > 1 and int writes
             ? $"{writes} writes"
             : machine.Describe(Envelope.Payload(entry.Body).Span);
 
     /// <summary>
-    /// Applies one work. After an exception this replica is broken (decision 0030): report <see cref="HostFailed"/>.
+    /// Applies the next committed entries, and returns the outcomes of those that this process has proposed. If it
+    /// throws, this replica is broken, and the caller must report <see cref="HostFailed"/> (decision 0030).
     /// </summary>
     public AppliedBatch ApplyBatch(ApplyWork work)
     {
         IReadOnlyList<Entry> entries = work.Entries;
         lineage = lineage.After(entries);
-        Reserve(entries);
+        PrepareScratch(entries);
         gathered = 0;
         heaviest = default;
         int local = 0;
@@ -146,27 +200,26 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
                 local++;
             }
 
-            Decide(
-                starts[i],
-                entry,
-                local < work.Local.Count && work.Local[local] is { WantsResult: true } mine && mine.Position == i
-            );
+            bool wantsResult =
+                local < work.Local.Count && work.Local[local] is { WantsResult: true } mine && mine.Position == i;
+            Decide(starts[i], entry, wantsResult);
         }
 
         ApplyGathered();
         for (int i = 0; i < entries.Count; i++)
         {
-            Fold(entries[i].Index, DecisionsOf(i));
+            AddToHash(entries[i].Index, DecisionsOf(i));
         }
 
         return Report(work);
     }
 
     /// <summary>
-    /// Replaces the state by an installed one, between two works, after the log's base record is flushed (S3). Says
-    /// where it stands, both checkpoints being the installed one (L9), and what its sessions know of this process's
-    /// proposals.
+    /// Replaces the state and the sessions with those of a snapshot. Call it between two batches, after the log has
+    /// flushed its record of that snapshot (rule S3).
     /// </summary>
+    /// <returns>The position of the new state, which also counts as both checkpoints (rule L9), and what its sessions
+    /// know about this process's proposals.</returns>
     public SnapshotInstalled Switch(InstallWork work)
     {
         Restore(work.Installation.At, work.Manifest.ClusterId);
@@ -178,6 +231,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         );
     }
 
+    /// <summary>
+    /// Returns the index and term of the state, with the sessions, the hash and the time that must be saved beside it.
+    /// </summary>
     private StatePosition Position()
     {
         long index = AppliedIndex;
@@ -192,6 +248,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         AppliedTerm = at.Term;
     }
 
+    /// <summary>
+    /// Handles one entry as far as that is possible without the state machine's results: it opens a session, or gathers
+    /// the entry's new writes. Its items in <see cref="decided"/> start at <paramref name="position"/>.
+    /// </summary>
     private void Decide(int position, in Entry entry, bool wantsResult)
     {
         sessions.Advance(entry.ClusterTime);
@@ -231,9 +291,13 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         }
     }
 
-    /// <summary>Each write has its own sequence, and so its own place in the session (P7).</summary>
+    /// <summary>
+    /// Gathers those writes of a command entry that were not applied before. Each write of a shared entry has its own
+    /// sequence, and so gets its own verdict (rule P7).
+    /// </summary>
     private void DecideWrites(int position, in Entry entry, EnvelopeHeader header, bool wantsResult)
     {
+        // The writes of a shared entry are numbered from 1. A write that has its entry to itself has the number 0.
         int part = Envelope.CountOf(entry.Body.Span) > 1 ? 1 : 0;
         foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
         {
@@ -242,7 +306,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             {
                 if (part > 0 && write.IsEmpty)
                 {
-                    // Its caller has withdrawn it.
+                    // The caller has withdrawn this write. It uses up its sequence, and changes nothing.
                     sessions.Record(header.Id, default);
                 }
                 else
@@ -256,31 +320,38 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             }
 
             header = header with { Id = header.Id with { Sequence = header.Id.Sequence + 1 } };
-            (position, part) = (position + 1, part + 1);
+            position++;
+            part++;
         }
     }
 
+    /// <summary>
+    /// Asks the session table about one write, stores the verdict in <paramref name="decision"/>, and returns whether
+    /// the write is new.
+    /// </summary>
     private bool MustApply(in Entry entry, in EnvelopeHeader header, ref Decided decision)
     {
         SessionDecision response = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
         if (response.Verdict == SessionVerdict.Wait)
         {
-            // The first application stands earlier in this very batch: its outcome must be there before the repeat can
-            // get a result.
+            // The first copy of this write is in the same batch. Apply it now, because the repeat needs its outcome.
             ApplyGathered();
             response = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
         }
 
+        if (response.Verdict == SessionVerdict.Wait)
+        {
+            throw new InvalidOperationException(
+                $"session of entry {entry.Index} still waits for an outcome that was recorded"
+            );
+        }
+
         decision.Outcome = response.Outcome;
-        decision.Verdict =
-            response.Verdict != SessionVerdict.Wait
-                ? response.Verdict
-                : throw new InvalidOperationException(
-                    $"session of entry {entry.Index} still waits for an outcome that was recorded"
-                );
+        decision.Verdict = response.Verdict;
         return decision.Verdict == SessionVerdict.Apply;
     }
 
+    /// <summary>Returns the header of an entry's envelope, or throws if the entry is damaged.</summary>
     private static EnvelopeHeader Verified(in Entry entry)
     {
         if (!Envelope.Verify(entry.Kind, entry.Body.Span, out string problem))
@@ -293,6 +364,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         return Envelope.ReadHeader(entry.Body.Span);
     }
 
+    /// <summary>
+    /// Lets the state machine apply the gathered writes, and records their outcomes in the session table.
+    /// </summary>
     private void ApplyGathered()
     {
         if (gathered == 0)
@@ -324,14 +398,14 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// applyHash(i) = H(applyHash(i-1), index, batch hash, verdict, outcome): defined at every index, also where the
-    /// machine saw nothing (S5). A shared entry folds once for each write.
+    /// Adds an entry to the rolling hash, and makes it the last applied one. The hash covers every index, also that of
+    /// an entry which the state machine never saw (rule S5). A shared entry is added once for each write.
     /// </summary>
-    private void Fold(long index, ReadOnlySpan<Decided> decisions)
+    private void AddToHash(long index, ReadOnlySpan<Decided> decisions)
     {
         foreach (ref readonly Decided decision in decisions)
         {
-            ApplyHash = Link(index, decision);
+            ApplyHash = NextHash(index, decision);
         }
 
         AppliedIndex = index;
@@ -342,7 +416,11 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         }
     }
 
-    private UInt128 Link(long index, in Decided decision)
+    /// <summary>
+    /// Returns the next rolling hash: that of the previous one, the index, the write's changes, its outcome and its
+    /// verdict.
+    /// </summary>
+    private UInt128 NextHash(long index, in Decided decision)
     {
         Span<byte> bytes = stackalloc byte[72];
         bytes.Clear();
@@ -370,6 +448,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         return parts;
     }
 
+    /// <summary>Builds the result of a batch for the loop, and clears the scratch arrays.</summary>
     private AppliedBatch Report(ApplyWork work)
     {
         Entry last = work.Entries[^1];
@@ -396,7 +475,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             };
         }
 
-        // Results and payloads must not live on in the scratch arrays.
+        // Otherwise the scratch arrays would keep results and payloads from the garbage collector.
         Array.Clear(decided, 0, starts[^1]);
         Array.Clear(batch, 0, starts[^1]);
         Array.Clear(results, 0, starts[^1]);
@@ -405,7 +484,11 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         return new AppliedBatch(last.Index, last.Term, last.ClusterTime, ApplyHash, mine, passed);
     }
 
-    private void Reserve(IReadOnlyList<Entry> entries)
+    /// <summary>
+    /// Works out where each entry's items start in <see cref="decided"/>, and grows the scratch arrays to fit the
+    /// batch.
+    /// </summary>
+    private void PrepareScratch(IReadOnlyList<Entry> entries)
     {
         int count = 0;
         starts.Clear();
@@ -438,15 +521,18 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 }
 
-/// <summary>An entry by what applying it costs.</summary>
-/// <param name="Index">Its index.</param>
-/// <param name="Bytes">Length of its payload.</param>
-/// <param name="Keys">Keys that were looked at or changed.</param>
+/// <summary>An entry with the figures that show how costly it was to apply.</summary>
+/// <param name="Index">The index of the entry.</param>
+/// <param name="Bytes">The length of its payload.</param>
+/// <param name="Keys">The number of keys that it looked at or changed.</param>
 internal readonly record struct HeaviestEntry(long Index, int Bytes, long Keys)
 {
     // A key costs about as much as some hundred bytes of payload.
     private long Weight => (Keys * 100) + Bytes;
 
+    /// <summary>
+    /// Returns the costlier of two entries. If <paramref name="x"/> has index 0, it stands for no entry.
+    /// </summary>
     public static HeaviestEntry Of(in HeaviestEntry x, in HeaviestEntry y) =>
         x.Index == 0 || y.Weight > x.Weight ? y : x;
 }

@@ -4,10 +4,12 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Hands committed and locally durable entries to the applier in works of bounded size, a few at a time, and takes them
-/// back.
-/// Invariant (L9): applied ≤ handed over ≤ min(commit, durable here).
+/// Hands entries to the applier once they are committed and also flushed here, and tracks how far it has got.
 /// </summary>
+/// <remarks>
+/// The batches are bounded in size, and only a few are out at a time. The invariant is: applied ≤ handed over ≤
+/// min(committed, flushed here). So the state is never ahead of what the log would have after a crash (rule L9).
+/// </remarks>
 internal sealed class ApplyQueue(
     ReplicaOptions options,
     IReplicaLog log,
@@ -18,21 +20,21 @@ internal sealed class ApplyQueue(
 {
     private int worksOut;
 
-    /// <summary>Everything up to here was handed to the applier.</summary>
+    /// <summary>The index of the last entry that was handed to the applier.</summary>
     public long HandedOver { get; private set; } = opened.Index;
 
-    /// <summary>Everything up to here is applied here.</summary>
+    /// <summary>The index of the last entry that the applier has finished.</summary>
     public long Applied { get; private set; } = opened.Index;
 
-    /// <summary>Cluster time of the last applied entry (T5).</summary>
+    /// <summary>The cluster time in the last applied entry, in ns (rule T5).</summary>
     public long ClusterTime { get; private set; } = opened.ClusterTime;
 
-    /// <summary>Rolling hash up to <see cref="Applied"/> (S5).</summary>
+    /// <summary>The rolling hash of all entries up to <see cref="Applied"/> (rule S5).</summary>
     public UInt128 ApplyHash { get; private set; } = opened.ApplyHash;
 
     /// <summary>
-    /// Hands out what may be applied now: nothing while the log begins after what was handed out, for a snapshot has to
-    /// come first.
+    /// Hands the applier the entries that may be applied now. If the next entry has left the log, it hands out nothing,
+    /// because a snapshot must come first.
     /// </summary>
     public void Advance(long commit)
     {
@@ -71,7 +73,10 @@ internal sealed class ApplyQueue(
         }
     }
 
-    /// <summary>The applier switched to an installed state, behind every work that was out, or in their place.</summary>
+    /// <summary>
+    /// Continues after a snapshot that the applier has switched to. The batches that were out have been applied before
+    /// it, or were replaced by it.
+    /// </summary>
     public void Jump(in OpenedState installed)
     {
         Debug.Assert(
@@ -79,16 +84,21 @@ internal sealed class ApplyQueue(
             "a state is installed above everything that was handed over"
         );
         worksOut = 0;
-        HandedOver = Applied = installed.Index;
+        HandedOver = installed.Index;
+        Applied = installed.Index;
         ClusterTime = installed.ClusterTime;
         ApplyHash = installed.ApplyHash;
         log.AdvanceApplied(Applied);
     }
 
-    /// <summary>The applier finished the oldest work that is out, or a part of it.</summary>
+    /// <summary>Notes that the applier has finished the oldest batch that is out, or a part of that batch.</summary>
     public void Done(AppliedBatch batch)
     {
-        worksOut -= batch.EndsWork ? 1 : 0;
+        if (batch.EndsWork)
+        {
+            worksOut--;
+        }
+
         Debug.Assert(
             worksOut >= 0 && batch.LastIndex > Applied && batch.LastIndex <= HandedOver,
             "applied ≤ handed over (L9)"

@@ -3,7 +3,9 @@ using Loom.Raft.Proposals;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>Decides whether this replica takes a call now, and whether it gives its state away.</summary>
+/// <summary>
+/// Decides whether this replica accepts a new call now, and whether it may give a snapshot of its state to others.
+/// </summary>
 internal sealed class CallGate(
     ReplicaOptions options,
     RaftCore core,
@@ -12,42 +14,64 @@ internal sealed class CallGate(
     ReplicaEffects effects
 )
 {
-    /// <summary>The member is closing: it takes no new calls.</summary>
+    /// <summary>True if the member is closing, and so takes no new calls.</summary>
     public bool IsStopped { get; private set; }
 
-    /// <summary>There has been no leader for too long (N5), as the callers were told last.</summary>
+    /// <summary>
+    /// True if there has been no leader for too long, as of the last <see cref="NoticeQuorum"/> (rule N5).
+    /// </summary>
     public bool NoQuorum { get; private set; }
 
     /// <inheritdoc cref="RaftNodeStatus.IsCutOff"/>
     public bool IsCutOff { get; private set; }
 
-    /// <summary>When <see cref="NoticeQuorum"/> is due.</summary>
+    /// <summary>The time at which <see cref="NoticeQuorum"/> must be called at the latest, in ns.</summary>
     public long NextDeadline { get; private set; } = long.MaxValue;
 
-    /// <summary>This replica failed or is closing.</summary>
+    /// <summary>True if this replica has failed or is closing.</summary>
     public bool IsClosed => effects.Failure is not null || IsStopped;
 
     /// <summary>
-    /// False: this replica failed, closes, or its state is wrong. A member that is filled from a wrong state is wrong,
-    /// too, and may make that state the majority's (S5).
+    /// True if this replica may give its state to others. It may not if it has failed or closes, or if its state is
+    /// wrong: a copy would be wrong too, and could make that state the majority's (rule S5).
     /// </summary>
     public bool GivesState => !IsClosed && !exchange.IsQuarantined;
 
-    /// <summary>What a caller is told whose deadline has passed.</summary>
+    /// <summary>The error for a caller whose deadline has passed.</summary>
     public RaftErrorCode Expired => NoQuorum ? RaftErrorCode.NoQuorum : RaftErrorCode.DeadlineExceeded;
 
-    /// <summary>Why a new call is refused now, or 0.</summary>
-    public RaftErrorCode Refusal(long now, bool isWrite) =>
-        effects.Failure is not null ? effects.FailureCode
-        : IsStopped ? RaftErrorCode.Stopped
-        : core.NoQuorum(now) ? RaftErrorCode.NoQuorum
-        : exchange.IsQuarantined ? RaftErrorCode.Corruption
-        : isWrite && core.Commit - applyQueue.Applied > options.MaxForwardLag ? RaftErrorCode.Overloaded
-        : 0;
+    /// <summary>Returns the error with which a new call must be refused now, or 0 if it is accepted.</summary>
+    public RaftErrorCode Refusal(long now, bool isWrite)
+    {
+        if (effects.Failure is not null)
+        {
+            return effects.FailureCode;
+        }
+
+        if (IsStopped)
+        {
+            return RaftErrorCode.Stopped;
+        }
+
+        if (core.NoQuorum(now))
+        {
+            return RaftErrorCode.NoQuorum;
+        }
+
+        if (exchange.IsQuarantined)
+        {
+            return RaftErrorCode.Corruption;
+        }
+
+        bool isFarBehind = core.Commit - applyQueue.Applied > options.MaxForwardLag;
+        return isWrite && isFarBehind ? RaftErrorCode.Overloaded : 0;
+    }
 
     public void Stop() => IsStopped = true;
 
-    /// <summary>Notices that the quorum is lost, or back.</summary>
+    /// <summary>
+    /// Updates <see cref="NoQuorum"/> and <see cref="IsCutOff"/>, and asks for a new status if either has changed.
+    /// </summary>
     public void NoticeQuorum(long now)
     {
         if (core.NoQuorum(now) != NoQuorum)
@@ -57,8 +81,13 @@ internal sealed class CallGate(
         }
 
         long cutOffAt = core.CutOffAt;
-        effects.StatusChanged |= IsCutOff != now >= cutOffAt;
-        IsCutOff = now >= cutOffAt;
+        bool isCutOff = now >= cutOffAt;
+        if (isCutOff != IsCutOff)
+        {
+            IsCutOff = isCutOff;
+            effects.StatusChanged = true;
+        }
+
         NextDeadline = IsCutOff ? long.MaxValue : cutOffAt;
     }
 }

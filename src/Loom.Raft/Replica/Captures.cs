@@ -4,11 +4,11 @@ using Loom.Raft.Snapshots;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>
-/// Captures of the state for transfers and backups: the loop asks the applier, and says of what comes back what it
-/// alone knows (S3): the term in which all of it was committed at the latest, and the configuration that was in force
-/// there.
-/// </summary>
+/// <summary>Takes snapshots of this replica's state, for other members and for backups.</summary>
+/// <remarks>
+/// The applier captures the state. The loop then adds what only it knows: a term by which all of that state was
+/// committed, and the configuration in force at its index (rule S3).
+/// </remarks>
 internal sealed class Captures(
     ReplicaOptions options,
     RaftCore core,
@@ -18,7 +18,10 @@ internal sealed class Captures(
     List<CaptureRequested> effects
 )
 {
-    /// <summary>Completed with null when it is refused.</summary>
+    /// <summary>
+    /// Passes a request for a snapshot to the applier, or completes it with null if this replica may not give its state
+    /// away.
+    /// </summary>
     public void Take(CaptureRequested request)
     {
         if (!gate.GivesState)
@@ -30,9 +33,12 @@ internal sealed class Captures(
         effects.Add(request);
     }
 
+    /// <summary>
+    /// Completes a request with the captured state and its manifest, or with null if that state cannot be used.
+    /// </summary>
     public void Done(StateCaptured captured)
     {
-        // Below the base the configuration of that place is not known any more.
+        // If the log has been cut beyond the state's index, the configuration at that index is no longer known.
         if (captured.State is not { } state || !gate.GivesState || state.At.Index < log.BaseIndex)
         {
             captured.State?.Dispose();
@@ -57,7 +63,9 @@ internal sealed class Captures(
         );
     }
 
-    /// <summary>This replica failed before the applier was asked.</summary>
+    /// <summary>
+    /// Completes with null the requests that the applier has not got yet, because this replica has failed.
+    /// </summary>
     public void RefuseAll()
     {
         foreach (CaptureRequested capture in effects)

@@ -4,9 +4,10 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// The two newest durable checkpoints of the state. The log is cut behind them. Invariant (L9): previous ≤ checkpoint ≤
-/// applied.
+/// Tracks the two newest durable checkpoints of the state, and cuts off the start of the log that they make
+/// unnecessary.
 /// </summary>
+/// <remarks>The invariant is: previous checkpoint ≤ newest checkpoint ≤ applied index (rule L9).</remarks>
 internal sealed class Checkpoints(
     ReplicaOptions options,
     RaftCore core,
@@ -18,24 +19,24 @@ internal sealed class Checkpoints(
     private readonly LogRetention retention = new(options);
     private readonly List<PeerView> peers = [];
 
-    /// <summary>Index of the newest; 0: none.</summary>
+    /// <summary>The index of the newest checkpoint, or 0 if there is none.</summary>
     public long Index { get; private set; } = opened.CheckpointIndex;
 
     /// <summary>
-    /// Index of the one before it, to which this member may have to fall back: the log is never cut above it. 0: none.
+    /// The index of the checkpoint before the newest, or 0 if there is none. The log is kept from there on, because the
+    /// member falls back to that checkpoint if the newest is damaged.
     /// </summary>
     public long PreviousIndex { get; private set; } = opened.PreviousCheckpointIndex;
 
-    /// <summary>One was completed.</summary>
-    /// <param name="now">The monotonic clock.</param>
-    /// <param name="taken">The new one, and the one before it.</param>
-    /// <param name="applied">Everything up to here is applied here.</param>
-    /// <param name="mayCut">False: the state is wrong, and nothing may be thrown away on the strength of its
-    /// checkpoints.</param>
+    /// <summary>Notes a checkpoint that has become durable, and cuts the log as far as that allows.</summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="taken">The indexes of the new checkpoint and of the one before it.</param>
+    /// <param name="applied">The index up to which this replica has applied the log.</param>
+    /// <param name="mayCut">False if the state is known to be wrong. No entry may then be dropped on the strength of
+    /// its checkpoints.</param>
     public void Take(long now, CheckpointTaken taken, long applied, bool mayCut)
     {
-        // It was begun before a snapshot was installed above it, and is on disk only now: the installed state is the
-        // newest.
+        // This checkpoint was started before a later snapshot was installed, so the snapshot stays the newest state.
         if (taken.Index < Index)
         {
             return;
@@ -48,22 +49,33 @@ internal sealed class Checkpoints(
             );
         }
 
-        (Index, PreviousIndex) = (taken.Index, taken.PreviousIndex);
+        Index = taken.Index;
+        PreviousIndex = taken.PreviousIndex;
         if (mayCut)
         {
             CutLog(now, applied);
         }
     }
 
-    /// <summary>A state was installed: it is both.</summary>
-    public void Replace(in OpenedState installed) =>
-        (Index, PreviousIndex) = (installed.CheckpointIndex, installed.PreviousCheckpointIndex);
+    /// <summary>Notes an installed snapshot, which counts as both checkpoints.</summary>
+    public void Replace(in OpenedState installed)
+    {
+        Index = installed.CheckpointIndex;
+        PreviousIndex = installed.PreviousCheckpointIndex;
+    }
 
-    /// <summary>Cuts off damaged entries, as far as the newest checkpoint holds them. The one before may be of no use then.</summary>
+    /// <summary>
+    /// Cuts the log up to the damaged entry <paramref name="last"/>, but not beyond the newest checkpoint. If the cut
+    /// passes the previous checkpoint, that one can no longer be used.
+    /// </summary>
     public void CutDamaged(long now, long last)
     {
         long limit = Math.Min(last, Index);
-        PreviousIndex = limit > PreviousIndex ? 0 : PreviousIndex;
+        if (limit > PreviousIndex)
+        {
+            PreviousIndex = 0;
+        }
+
         consensus.Step(now, new TruncateLog(limit));
     }
 

@@ -3,9 +3,25 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Steps the consensus core and carries out what it says. A message that promises something leaves only once the log
-/// has flushed it (L8).
+/// Passes events to the consensus core and routes its output. It holds back each message that promises something until
+/// the log has flushed what the message promises.
 /// </summary>
+/// <remarks>
+/// <para>The core writes votes and entries only to the log's memory, and goes on at once. But a vote, or the response
+/// "I have the log up to index 900", must stay true after a power cut. The leader commits an entry when a quorum has
+/// sent that response. If the response left before the flush, a committed write could end up on too few disks, or a
+/// member could vote twice in a term (rule L8).</para>
+/// <para>So the core returns two lists. <see cref="Output.Now"/> leaves with this step, and
+/// <see cref="Output.AfterFlush"/> waits here. The log numbers its writes to the disk, and each held message waits for
+/// the newest one. For example, a follower appends entry 900, which goes into write 41, while only write 40 is flushed.
+/// Its response is held until <see cref="Flushed"/> sees that write 41 is durable.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>A held message leaves only when all that was written to the log before it is flushed. It waits for a write and
+/// not for an index, because the entry at an index may be overwritten (rule L7).</item>
+/// <item>A held message is dropped if the term changes before the flush, or the replica fails.</item>
+/// </list>
+/// </remarks>
 internal sealed class ConsensusDriver(
     RaftCore core,
     IReplicaLog log,
@@ -16,19 +32,33 @@ internal sealed class ConsensusDriver(
 {
     private readonly HeldMessages held = new();
 
-    /// <summary>The write whose flush is being timed; sequence 0: none.</summary>
+    /// <summary>
+    /// The log write whose flush is being timed, and the time at which it was first seen. The sequence is 0 if none is
+    /// being timed.
+    /// </summary>
     private (long Sequence, long At) timed;
 
-    // The core's term, and a write of the log that is not before the one which has saved it.
+    /// <summary>
+    /// The core's term, and a log write that contains that term or comes after the one that does. Once that write is
+    /// flushed, the term is on disk.
+    /// </summary>
     private (long Term, long Sequence) saved;
 
-    /// <summary>When the core wants to be woken at the latest.</summary>
+    /// <summary>The time at which the core must be woken at the latest, in ns.</summary>
     public long Deadline { get; private set; }
 
-    /// <summary>The least index of a snapshot that the leader says is needed here (S4); 0: none.</summary>
+    /// <summary>
+    /// The index that a snapshot must reach at least, if the leader has said that this member needs one (rule S4).
+    /// Otherwise it is 0.
+    /// </summary>
     public long SnapshotNeeded { get; private set; }
 
-    /// <summary>Returns what the core said: its responses to proposals, snapshots and configurations.</summary>
+    /// <summary>
+    /// Runs the core for one event, sends or holds its messages, and passes read indexes to the
+    /// <see cref="ReadBarrier"/>.
+    /// </summary>
+    /// <returns>The core's output, in which the caller finds the response to a proposal, a snapshot or a configuration.
+    /// The next call reuses the object.</returns>
     public Output Step(long now, RaftEvent @event)
     {
         Output output = core.Step(now, @event);
@@ -48,7 +78,7 @@ internal sealed class ConsensusDriver(
 
         if (output.AfterFlush.Count > 0)
         {
-            SendFlushed(output.AfterFlush);
+            SendAfterFlush(output.AfterFlush);
         }
 
         foreach (ReadResponse response in output.Reads)
@@ -59,6 +89,10 @@ internal sealed class ConsensusDriver(
         return output;
     }
 
+    /// <summary>
+    /// Lets the core handle its timers, such as those of heartbeats and elections, if <see cref="Deadline"/> has
+    /// passed.
+    /// </summary>
     public void WakeIfDue(long now)
     {
         if (now >= Deadline)
@@ -67,12 +101,17 @@ internal sealed class ConsensusDriver(
         }
     }
 
-    /// <summary>The log has flushed a batch.</summary>
+    /// <summary>
+    /// Handles a finished flush of the log: it sends the messages that have waited for it, and tells the core, which
+    /// may now be able to commit.
+    /// </summary>
     public void Flushed(long now)
     {
         if (timed.Sequence > 0 && log.DurableSequence >= timed.Sequence)
         {
-            core.FlushTime += (now - timed.At - core.FlushTime) / 2;
+            // Keep a moving average. A vote needs a flush, so the timeouts of an election depend on it (rule E3).
+            long duration = now - timed.At;
+            core.FlushTime += (duration - core.FlushTime) / 2;
             timed = default;
         }
 
@@ -85,10 +124,15 @@ internal sealed class ConsensusDriver(
         Step(now, LogFlushed.Instance);
     }
 
-    /// <summary>This replica failed: what it promised and did not flush is never sent.</summary>
+    /// <summary>
+    /// Drops the held messages, because this replica has failed and will never flush what they promise.
+    /// </summary>
     public void DropHeld() => held.Clear();
 
-    private void SendFlushed(List<Message> messages)
+    /// <summary>
+    /// Sends messages at once if the whole log is flushed, and otherwise holds them until its newest write is.
+    /// </summary>
+    private void SendAfterFlush(List<Message> messages)
     {
         long sequence = log.WriteSequence;
         foreach (Message message in messages)

@@ -1,14 +1,12 @@
 namespace Loom.Raft.Replica;
 
-/// <summary>What the replicas' reports say of this one (S5).</summary>
+/// <summary>What the hashes of all members say about this replica's state (rule S5).</summary>
 internal enum DivergenceVerdict : byte
 {
-    /// <summary>Nothing, or not enough to tell.</summary>
+    /// <summary>Nothing shows that this replica is wrong, or too few members have reported to tell.</summary>
     None,
 
-    /// <summary>
-    /// A strict majority of all members has another state than this replica: it is the one that is wrong.
-    /// </summary>
+    /// <summary>This replica is wrong, because a strict majority of all members agrees on another state.</summary>
     Here,
 
     /// <summary>The states differ and no strict majority agrees: it cannot be decided which state is right.</summary>
@@ -16,38 +14,50 @@ internal enum DivergenceVerdict : byte
 }
 
 /// <summary>
-/// S5: apply is a pure function of the log, so replicas at the same index must have the same rolling hash. Each sends
-/// its hash at every multiple of an interval to all others; here they are compared.
-/// A minority counts as wrong only against a strict majority of <i>all</i> members: reports of a few would let two
-/// wrong replicas condemn a right one whose friends are slow.
-/// Pure: time comes as an argument.
+/// Compares the members' hashes of their states, and decides whether this replica's state is wrong (rule S5).
 /// </summary>
+/// <remarks>
+/// <para>Apply depends only on the log, so replicas must have the same rolling hash at the same index. Each member
+/// sends its hash to all others at fixed indexes. The reports for one index are called a round here.</para>
+/// <para>A replica counts as wrong only against a strict majority of <i>all</i> members. A majority of those that have
+/// reported would let two wrong replicas condemn a right one, while the other right ones are slow. The class reads no
+/// clock, and gets the time as an argument.</para>
+/// </remarks>
 internal sealed class Divergence(MemberId self)
 {
     /// <summary>
-    /// How long members that have not reported are waited for before the states are called undecided, ns.
+    /// How long to wait for missing reports after two hashes have differed, before the verdict is Undecided, in ns.
     /// </summary>
     public const long Timeout = 10_000_000_000;
 
-    /// <summary>Indexes remembered (bound): a member that is further behind is compared at its next report.</summary>
-    private const int MostIndexes = 64;
+    /// <summary>
+    /// The max number of indexes whose reports are kept. A member that is further behind is compared at a later report.
+    /// </summary>
+    private const int MaxIndexes = 64;
 
-    // Ascending by index; each holds at most one report per member.
+    /// <summary>The open rounds, ascending by index. Each holds at most one report of each member.</summary>
     private readonly List<Round> rounds = [];
 
-    /// <summary>The lowest index at which this replica was found wrong, or undecided; 0: none.</summary>
+    /// <summary>
+    /// The lowest index at which this replica was found wrong, or no majority was found. It is 0 if neither has
+    /// happened.
+    /// </summary>
     public long FoundAt { get; private set; }
 
     /// <summary>
-    /// The highest index at which a strict majority, this replica among it, had the same state; 0: none yet.
+    /// The highest index at which this replica had the same hash as a strict majority, or 0 if there is none yet.
     /// </summary>
     public long AgreedAt { get; private set; }
 
-    /// <summary>When an undecided round must be decided; long.MaxValue: never.</summary>
+    /// <summary>
+    /// The time at which <see cref="Validate"/> must be called for a round that still lacks reports, or long.MaxValue
+    /// if no hashes differ.
+    /// </summary>
     public long Deadline => rounds.Count == 0 ? long.MaxValue : rounds.Min(r => r.Deadline);
 
     /// <summary>
-    /// A report, this replica's own included. Reports of indexes that are forgotten already are ignored.
+    /// Adds the hash that a member had at an index. This replica's own hashes come here too. A report that is older
+    /// than all kept indexes is dropped if there is no room for it.
     /// </summary>
     public void Add(long now, MemberId member, long index, UInt128 hash)
     {
@@ -63,28 +73,35 @@ internal sealed class Divergence(MemberId self)
         }
 
         rounds[at].Add(now, member, hash);
-        if (rounds.Count > MostIndexes)
+        if (rounds.Count > MaxIndexes)
         {
             rounds.RemoveAt(0);
         }
     }
 
-    /// <summary>Checks every round; rounds that are settled are forgotten.</summary>
-    /// <param name="now">The monotonic clock.</param>
-    /// <param name="members">All members that apply (voters and standbys).</param>
+    /// <summary>
+    /// Returns the verdict of all open rounds on this replica, and forgets the rounds that are decided.
+    /// </summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="members">All members whose hashes count, which are the voters and the standbys.</param>
     public DivergenceVerdict Validate(long now, IReadOnlyList<MemberId> members)
     {
         DivergenceVerdict verdict = DivergenceVerdict.None;
         for (int i = rounds.Count - 1; i >= 0; i--)
         {
             DivergenceVerdict found = rounds[i].Validate(now, self, members, out bool settled, out bool agreed);
-            AgreedAt = agreed ? Math.Max(AgreedAt, rounds[i].Index) : AgreedAt;
+            if (agreed)
+            {
+                AgreedAt = Math.Max(AgreedAt, rounds[i].Index);
+            }
+
             if (
                 found == DivergenceVerdict.Here
                 || (found == DivergenceVerdict.Undecided && verdict != DivergenceVerdict.Here)
             )
             {
-                (verdict, FoundAt) = (found, rounds[i].Index);
+                verdict = found;
+                FoundAt = rounds[i].Index;
             }
 
             if (settled)
@@ -96,11 +113,14 @@ internal sealed class Divergence(MemberId self)
         return verdict;
     }
 
-    /// <summary>This replica's state was replaced: what was reported of the old one says nothing any more.</summary>
+    /// <summary>
+    /// Drops all reports, because this replica's state was replaced and they say nothing about the new one.
+    /// </summary>
     public void Forget()
     {
         rounds.Clear();
-        FoundAt = AgreedAt = 0;
+        FoundAt = 0;
+        AgreedAt = 0;
     }
 
     private sealed class Round(long index)
@@ -132,30 +152,35 @@ internal sealed class Divergence(MemberId self)
             reports.RemoveAll(r => !members.Contains(r.Member));
             int reported = reports.Count;
             settled = reported == members.Count;
-            (UInt128 common, int most) = MostCommon();
-            agreed = 2 * most > members.Count && reports.Exists(r => r.Member == self && r.Hash == common);
+            (UInt128 common, int commonCount) = MostCommon();
+            agreed = 2 * commonCount > members.Count && reports.Exists(r => r.Member == self && r.Hash == common);
             if (Deadline == long.MaxValue)
             {
                 return DivergenceVerdict.None;
             }
 
-            if (most == reported)
+            if (commonCount == reported)
             {
                 // The replicas that differed are not members any more.
                 Deadline = long.MaxValue;
                 return DivergenceVerdict.None;
             }
 
-            if (2 * most > members.Count)
+            if (2 * commonCount > members.Count)
             {
                 bool here = reports.Exists(r => r.Member == self && r.Hash != common);
                 settled |= here;
                 return here ? DivergenceVerdict.Here : DivergenceVerdict.None;
             }
 
-            bool hopeless = 2 * (most + members.Count - reported) <= members.Count;
-            settled |= hopeless || now >= Deadline;
-            return hopeless || now >= Deadline ? DivergenceVerdict.Undecided : DivergenceVerdict.None;
+            bool isMajorityImpossible = 2 * (commonCount + members.Count - reported) <= members.Count;
+            if (isMajorityImpossible || now >= Deadline)
+            {
+                settled = true;
+                return DivergenceVerdict.Undecided;
+            }
+
+            return DivergenceVerdict.None;
         }
 
         private (UInt128 Hash, int Count) MostCommon()

@@ -3,9 +3,13 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// When the newest entries passed this member. The host lets it look at the replica after each step, and any thread may
-/// ask. It only looks: no decision depends on it, and the simulator runs without it.
+/// Records when the newest entries were appended, flushed, acknowledged and committed on this member, for reports on
+/// where a write has spent its time.
 /// </summary>
+/// <remarks>
+/// The host calls <see cref="Tick"/> after each step, and any thread may call <see cref="Of"/>. No decision depends on
+/// these times, and the simulator runs without them.
+/// </remarks>
 internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
 {
     private const int MaxLeaders = 64;
@@ -17,11 +21,14 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
     private readonly List<PeerView> peers = [];
     private (MemberId Leader, long Term) followed;
 
-    // Both are replaced, never changed: readers take no lock.
+    // Both arrays are replaced and never changed, so that readers need no lock.
     private volatile (MemberId Id, PositionHistory Match)[] followers = [];
     private volatile (MemberId Id, long Term, long Found)[] leaders = [];
 
-    /// <summary>Allocates only when the leader or the members change.</summary>
+    /// <summary>
+    /// Records how far the log's positions have moved in this step. It allocates only when the leader or the members
+    /// change.
+    /// </summary>
     public void Tick(long now)
     {
         if ((core.Leader, core.Term) != followed)
@@ -44,6 +51,9 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
         committed.Note(log, core.Commit, now);
     }
 
+    /// <summary>
+    /// Returns the times at which an entry passed each stage on this member, as far as they are still known.
+    /// </summary>
     public EntryTimes Of(long index, long term)
     {
         long? commit = committed.Reached(index, term);
@@ -51,8 +61,15 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
         long? found = null;
         foreach ((MemberId Id, long Term, long Found) known in leaders)
         {
-            leader = known.Term == term ? known.Id : leader;
-            found = known.Found <= commit ? known.Found : found;
+            if (known.Term == term)
+            {
+                leader = known.Id;
+            }
+
+            if (known.Found <= commit)
+            {
+                found = known.Found;
+            }
         }
 
         Dictionary<ulong, long> acknowledged = [];
@@ -76,7 +93,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
         };
     }
 
-    /// <summary>The term of an entry that is applied here. 0: it has left the log.</summary>
+    /// <summary>Returns the term of an entry that is applied here, or 0 if the entry has left the log.</summary>
     public long TermOfApplied(long index) => index >= log.BaseIndex && index <= log.LastIndex ? log.TermAt(index) : 0;
 
     private static PositionHistory StartAt(IRaftLog log, long index)
@@ -95,7 +112,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
 
         for (int i = 0; i < peers.Count; i++)
         {
-            // A new leader knows no match yet. That takes back no earlier acknowledgement.
+            // A new leader starts with a match of 0 for each member, which must not undo earlier acknowledgements.
             if (peers[i].Match > 0)
             {
                 followers[i].Match.Note(log, peers[i].Match, now);

@@ -5,19 +5,27 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Tells the core when a peer's silence is unusual for its link, or its connection has ended (E2). Periodic heartbeats and
-/// their responses teach it each link. Any other message of the same term shows life too.
+/// Tells the core that a peer may be dead, because its silence is unusually long for its link or its connection has
+/// ended. So a failover need not wait for the whole election timeout (rule E2).
 /// </summary>
+/// <remarks>
+/// It learns the usual spacing on each link from the periodic heartbeats and their responses, which are called beats
+/// here. Any other message of the current term also counts as a sign of life. A wrong suspicion costs time, but never
+/// safety.
+/// </remarks>
 internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, ConsensusDriver consensus)
 {
     private const long Never = long.MaxValue;
 
     private readonly List<Link> links = [];
 
-    /// <summary>When <see cref="Check"/> may have work.</summary>
+    /// <summary>The time at which <see cref="Check"/> must be called at the latest, in ns.</summary>
     public long NextDeadline { get; private set; } = Never;
 
-    /// <summary>After the core has taken the message.</summary>
+    /// <summary>
+    /// Notes a message as a sign of life, and learns from it if it is a beat. Call it after the core has handled the
+    /// message.
+    /// </summary>
     public void Received(long now, Message message)
     {
         if (message.Term != core.Term || !options.MeasuresSilence)
@@ -37,7 +45,8 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
             link.Silence.Learn(now - link.BeatAt);
         }
 
-        (link.Term, link.BeatAt) = (core.Term, now);
+        link.Term = core.Term;
+        link.BeatAt = now;
         if (message.From == core.Leader || core.Role == RaftRole.Leader)
         {
             core.Inputs.MeasuredTimeout = link.Silence.Timeout;
@@ -47,12 +56,13 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
         FindNextDeadline();
     }
 
-    /// <summary>The peer may be suspected again, if it has sent a beat in this term.</summary>
+    /// <summary>Restarts a peer's timeout. It does nothing for a peer that has sent no beat in this term.</summary>
     public void Heard(long now, MemberId peer)
     {
         if (Find(peer) is { } link && link.Term == core.Term)
         {
-            (link.DueAt, link.IsOverdue) = (now + TimeoutOf(link) - LastPartOf(link), false);
+            link.DueAt = now + TimeoutOf(link) - LastPartOf(link);
+            link.IsOverdue = false;
             NextDeadline = Math.Min(NextDeadline, link.DueAt);
         }
     }
@@ -65,7 +75,10 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
         consensus.Step(now, new PeerSuspected(peer, IsDisconnected: true));
     }
 
-    /// <summary>After the messages of a step.</summary>
+    /// <summary>
+    /// Reports to the core each peer whose timeout has passed. Call it after the messages of a step, which may clear a
+    /// peer.
+    /// </summary>
     public void Check(long now)
     {
         if (now < NextDeadline)
@@ -85,8 +98,8 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
     }
 
     /// <summary>
-    /// A process that was held up has not listened, and messages may wait in its sockets. So the member must be awake for
-    /// the last part of the timeout.
+    /// Starts the last quarter of a peer's timeout, or suspects the peer if this member was awake for that quarter. A
+    /// process that was paused has not listened, and the peer's messages may be waiting in its sockets.
     /// </summary>
     private void OnTimeout(long now, Link link)
     {
@@ -102,11 +115,15 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
         }
         else
         {
-            (link.DueAt, link.IsOverdue) = (now + LastPartOf(link), true);
+            link.DueAt = now + LastPartOf(link);
+            link.IsOverdue = true;
         }
     }
 
-    /// <summary>The last messages of a dead process may come after the news of its connection.</summary>
+    /// <summary>
+    /// Returns the silence after which a peer is suspected, in ns. It is very short for a disconnected peer, because
+    /// the last messages of a dead process may arrive after the end of its connection, and clear it wrongly.
+    /// </summary>
     private long TimeoutOf(Link link) =>
         link.IsDisconnected ? options.HeartbeatInterval / 4 : Math.Min(link.Silence.Timeout, options.ElectionTimeout);
 
@@ -147,14 +164,14 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
 
         public SilenceDetector Silence { get; } = silence;
 
-        /// <summary>Of the last beat.</summary>
+        /// <summary>The term of the last beat on this link.</summary>
         public long Term { get; set; } = -1;
 
         public long BeatAt { get; set; }
 
         public long DueAt { get; set; } = Never;
 
-        /// <summary>The last part of the timeout has begun.</summary>
+        /// <summary>True if the last quarter of the timeout has started.</summary>
         public bool IsOverdue { get; set; }
 
         public bool IsDisconnected { get; set; }

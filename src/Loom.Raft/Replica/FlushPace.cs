@@ -1,28 +1,34 @@
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// E8: finds a leader's disk that does not hang but is slow. It takes samples of what was appended. It compares the
-/// time until a quorum had committed them with the time until they were flushed here.
-/// Where the quorum needs this disk, the two times are equal. So a leader never finds itself slow while the quorum
-/// depends on its disk. Where all disks are equally slow, no other leader would be better.
-/// The quorum's time contains the network. Over wide links the leader's disk may be as slow as four round trips before
-/// it matters.
+/// Notices that the leader's disk is much slower than those of the other members, although it does not hang (rule E8).
 /// </summary>
+/// <remarks>
+/// <para>It samples appended entries, and compares the time until each was flushed here with the time until it was
+/// committed.</para>
+/// <para>If the quorum needs this disk, a commit is never sooner than the flush, so the leader does not find itself
+/// slow. Nor does it if all disks are equally slow, when no other leader would be better. The time of a commit includes
+/// the network, so over distant links a flush may take four round trips before it counts as slow.</para>
+/// </remarks>
 internal sealed class FlushPace
 {
-    /// <summary>How long it must have been slow (E8).</summary>
+    /// <summary>The time for which samples are kept, and for which the disk must have been slow, in ns.</summary>
     private const long Window = 5_000_000_000;
 
-    /// <summary>Below this flush time a hand-over gains nothing.</summary>
-    private const long Floor = 20_000_000;
+    /// <summary>
+    /// The flush time up to which a disk never counts as slow, because a transfer of leadership would gain nothing, in
+    /// ns.
+    /// </summary>
+    private const long MinSlowFlush = 20_000_000;
     private const long SampleInterval = 50_000_000;
     private const int Ratio = 4;
-    private const int FewestSamples = 20;
+    private const int MinSamples = 20;
 
     /// <summary>
-    /// Bound: a window of samples, and as many again that wait for their flush. When it is full no sample is taken.
+    /// The max number of samples: those of one window, and as many again that wait for their flush. While the list is
+    /// full, no sample is taken.
     /// </summary>
-    private const int MostSamples = 200;
+    private const int MaxSamples = 200;
 
     private readonly List<Sample> samples = [];
     private readonly List<long> sorted = [];
@@ -30,37 +36,41 @@ internal sealed class FlushPace
     private long sampledIndex;
     private long slowSince = long.MaxValue;
 
-    // The first sample that is not committed yet, and the first that is not flushed here: indexes ascend, and so do
-    // both.
+    /// <summary>The position of the first sample that is not committed yet.</summary>
     private int committed;
+
+    /// <summary>The position of the first sample that is not flushed here yet.</summary>
     private int flushed;
 
-    /// <summary>Leads no more, or starts to: nothing is known.</summary>
+    /// <summary>Forgets all samples, because this member does not lead.</summary>
     public void Clear()
     {
         samples.Clear();
-        committed = flushed = 0;
+        committed = 0;
+        flushed = 0;
         slowSince = long.MaxValue;
         sampledIndex = 0;
     }
 
     /// <summary>
-    /// True: over the last five seconds the median flush here took more than four times as long as the median commit.
+    /// Updates the samples, and returns whether the median flush here has taken more than four times as long as the
+    /// median commit for the last five seconds.
     /// </summary>
-    /// <param name="now">The monotonic clock.</param>
-    /// <param name="last">Index of the last entry appended here.</param>
-    /// <param name="commit">Commit index.</param>
-    /// <param name="durable">Up to where this disk has flushed.</param>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="last">The index of the last entry in this log.</param>
+    /// <param name="commit">The commit index.</param>
+    /// <param name="durable">The index up to which this log is flushed.</param>
     public bool IsSlow(long now, long last, long commit, long durable)
     {
-        bool news = Finish(now, commit, durable);
-        if (last > sampledIndex && now >= nextSample && samples.Count < MostSamples)
+        bool hasNewFlush = Finish(now, commit, durable);
+        if (last > sampledIndex && now >= nextSample && samples.Count < MaxSamples)
         {
             samples.Add(new Sample(last, now, 0, 0));
-            (nextSample, sampledIndex) = (now + SampleInterval, last);
+            nextSample = now + SampleInterval;
+            sampledIndex = last;
         }
 
-        if (news)
+        if (hasNewFlush)
         {
             Evaluate(now);
         }
@@ -68,6 +78,10 @@ internal sealed class FlushPace
         return now - slowSince >= Window;
     }
 
+    /// <summary>
+    /// Records the times of the samples that are now committed or flushed, and drops old samples. Returns whether any
+    /// was newly flushed.
+    /// </summary>
     private bool Finish(long now, long commit, long durable)
     {
         for (; committed < samples.Count && commit >= samples[committed].Index; committed++)
@@ -75,7 +89,7 @@ internal sealed class FlushPace
             samples[committed] = samples[committed] with { Committed = Math.Max(1, now - samples[committed].At) };
         }
 
-        bool news = flushed < samples.Count && durable >= samples[flushed].Index;
+        bool hasNewFlush = flushed < samples.Count && durable >= samples[flushed].Index;
         for (; flushed < samples.Count && durable >= samples[flushed].Index; flushed++)
         {
             samples[flushed] = samples[flushed] with { Flushed = Math.Max(1, now - samples[flushed].At) };
@@ -90,12 +104,13 @@ internal sealed class FlushPace
         samples.RemoveRange(0, old);
         committed -= old;
         flushed -= old;
-        return news;
+        return hasNewFlush;
     }
 
     private void Evaluate(long now)
     {
-        if (Median(static s => s.Flushed) is var own && own > Floor && own > Ratio * Median(static s => s.Committed))
+        long own = Median(static s => s.Flushed);
+        if (own > MinSlowFlush && own > Ratio * Median(static s => s.Committed))
         {
             slowSince = Math.Min(slowSince, now);
         }
@@ -105,7 +120,9 @@ internal sealed class FlushPace
         }
     }
 
-    /// <summary>0 while there are too few.</summary>
+    /// <summary>
+    /// Returns the median of one of the times in the complete samples, or 0 while there are too few of them.
+    /// </summary>
     private long Median(Func<Sample, long> time)
     {
         sorted.Clear();
@@ -117,7 +134,7 @@ internal sealed class FlushPace
             }
         }
 
-        if (sorted.Count < FewestSamples)
+        if (sorted.Count < MinSamples)
         {
             return 0;
         }
@@ -127,7 +144,8 @@ internal sealed class FlushPace
     }
 
     /// <summary>
-    /// An index, when it was appended, and how long it took to be committed and to be flushed here; 0: not yet.
+    /// One entry's index, the time of its append, and how long it took to be committed and to be flushed here. Each
+    /// duration is 0 until it is known.
     /// </summary>
     private readonly record struct Sample(long Index, long At, long Committed, long Flushed)
     {

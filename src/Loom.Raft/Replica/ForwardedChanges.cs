@@ -4,27 +4,34 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// On the leader: changes of the members that other members' callers ask for. Each has one response in a term. A request
-/// that is repeated gets the same one: a caller that was refused must not find its change made after all.
+/// Holds the changes of the members that other members have forwarded to this leader, until each is decided.
 /// </summary>
+/// <remarks>
+/// Each request has one response in a term, and a retry gets that same response. Otherwise a caller that was refused
+/// could find its change made after all (rule E4).
+/// </remarks>
 internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, ReplicaEffects effects)
 {
-    /// <summary>Changes that the leader works on at a time; one more waits at its member.</summary>
+    /// <summary>The max number of undecided changes. A further request is ignored, and its member retries.</summary>
     private const int MaxOpen = 64;
 
     private const int MaxOutcomes = 1024;
 
     /// <summary>
-    /// A member asks once in each election timeout while its caller waits. One that has not asked for so many of them
-    /// has no caller any more, and a change must not be made long after its caller has gone.
+    /// The number of election timeouts after which a request is dropped if its member has not repeated it. A member
+    /// repeats it once in each timeout while its caller waits, and a change must not be made long after its caller has
+    /// gone.
     /// </summary>
-    private const int Timeout = 5;
+    private const int MaxSilentTimeouts = 5;
 
     private readonly List<Open> open = [];
     private readonly Queue<ForwardChangeOutcome> outcomes = [];
 
     public bool AreNone => open.Count == 0;
 
+    /// <summary>
+    /// Takes a new request or a retry. If the request is already decided, it sends the same response again.
+    /// </summary>
     public void Take(long now, ForwardChange message)
     {
         foreach (ForwardChangeOutcome known in outcomes)
@@ -46,21 +53,20 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
         }
     }
 
-    /// <summary>Asks for a decision of each, in the order in which they came; null: not yet.</summary>
+    /// <summary>
+    /// Calls <paramref name="decide"/> for each open request, oldest first, with the time of its arrival, and sends the
+    /// outcome. A request for which the function returns null stays open.
+    /// </summary>
     public void Decide(long now, Func<ForwardChange, long, MembershipOutcome?> decide)
     {
-        _ = open.RemoveAll(o => now - o.AskedAt > Timeout * options.ElectionTimeout);
+        _ = open.RemoveAll(o => now - o.AskedAt > MaxSilentTimeouts * options.ElectionTimeout);
         for (int i = 0; i < open.Count; i++)
         {
             ForwardChange change = open[i].Message;
-            if (
-                (
-                    Leads(change.Term)
-                        ? decide(change, open[i].TakenAt)
-                        : new MembershipOutcome(RaftErrorCode.NotLeader)
-                ) is
-                { } outcome
-            )
+            MembershipOutcome? decision = Leads(change.Term)
+                ? decide(change, open[i].TakenAt)
+                : new MembershipOutcome(RaftErrorCode.NotLeader);
+            if (decision is { } outcome)
             {
                 open.RemoveAt(i--);
                 Respond(new ForwardChangeOutcome(options.Id, change.From, change.Term, change.Tag, outcome));
@@ -71,7 +77,8 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     public void Clear() => open.Clear();
 
     /// <summary>
-    /// A request to the leader of another term may have got its response from a later leader since, and its caller, too.
+    /// Returns whether this member leads in the term of a request. No other leader may decide that request, because its
+    /// caller may have got a response from a later leader since.
     /// </summary>
     private bool Leads(long term)
     {
@@ -90,7 +97,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
 
     private sealed record Open(ForwardChange Message, long TakenAt)
     {
-        /// <summary>When its member asked last.</summary>
+        /// <summary>The time at which the requesting member last sent the request, in ns.</summary>
         public long AskedAt { get; set; }
     }
 }

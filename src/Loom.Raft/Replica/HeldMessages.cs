@@ -3,19 +3,25 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Messages that promise something which must be on disk first (L8). Each is held with the write sequence that was
-/// current when it was made. It leaves when that write is flushed.
-/// A message that belongs to an older term by then is dropped. No member waits for it, and a match would name an entry
-/// that may have been overwritten since.
-/// Bounded by what peers may have in flight (P5) and one message per peer and term.
+/// Holds messages that promise something, such as a vote, until the log has flushed what they promise (rule L8).
 /// </summary>
+/// <remarks>
+/// <para>Each message waits for the log write that was the newest when the message was made. If the term has changed by
+/// then, the message is dropped. No member waits for it any more, and it could acknowledge an entry that has been
+/// overwritten since.</para>
+/// <para>The queue is bounded by what the peers may have in flight (rule P5), and by one further message for each peer
+/// and term.</para>
+/// </remarks>
 internal sealed class HeldMessages
 {
     private readonly Queue<(long Sequence, Message Message)> held = new();
 
     public void Hold(long sequence, Message message) => held.Enqueue((sequence, message));
 
-    /// <summary>Moves what is durable to <paramref name="into"/>.</summary>
+    /// <summary>
+    /// Moves the messages whose write is now flushed to <paramref name="into"/>, and drops those of them that are older
+    /// than <paramref name="term"/>.
+    /// </summary>
     public void Release(long durableSequence, long term, List<Message> into)
     {
         while (held.TryPeek(out (long Sequence, Message Message) first) && IsDurable(first.Sequence, durableSequence))

@@ -4,18 +4,23 @@ using Loom.Raft.Consensus.ReadLeases;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// The part of <see cref="EntryHistory"/> that says which holder of a read lease a commit waited for (G3). It costs
+/// Records for <see cref="EntryHistory"/> which holder of a read lease each commit has waited for (rule G3). It costs
 /// nothing while this member has granted no lease.
 /// </summary>
 internal sealed class HolderHistory(RaftCore core, IRaftLog log)
 {
     private volatile PositionHistory? quorum;
 
-    // Replaced, never changed: readers take no lock.
+    /// <summary>
+    /// The members that have held a lease. The array is replaced and never changed, so that readers need no lock.
+    /// </summary>
     private volatile Holder[] holders = [];
     private bool hadLeases;
 
-    /// <summary>Allocates only for a member's first lease.</summary>
+    /// <summary>
+    /// Records how far the quorum and each holder let the leader commit now. It allocates only for a member's first
+    /// lease.
+    /// </summary>
     public void Tick(long now)
     {
         IReadOnlyList<GrantedLease> leases = core.GrantedLeases;
@@ -25,7 +30,8 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
         }
 
         hadLeases = leases.Count > 0;
-        (quorum ??= new PositionHistory(0, 0)).Note(log, core.QuorumIndex, now);
+        PositionHistory quorumHistory = quorum ??= new PositionHistory(0, 0);
+        quorumHistory.Note(log, core.QuorumIndex, now);
         for (int i = 0; i < leases.Count; i++)
         {
             Find(leases[i].Holder).Lease = leases[i];
@@ -33,18 +39,22 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
 
         foreach (Holder holder in holders)
         {
-            // The end of a lease lets all entries pass.
+            // A holder whose lease has just ended holds back no entry any more.
             if (holder.Lease is not null || holder.HadLease)
             {
                 long passed = holder.Lease is { } lease ? core.CommitLimitOf(lease) : log.LastIndex;
                 holder.Passed.Note(log, passed, now);
             }
 
-            (holder.HadLease, holder.Lease) = (holder.Lease is not null, null);
+            holder.HadLease = holder.Lease is not null;
+            holder.Lease = null;
         }
     }
 
-    /// <summary>The holder that let the entry pass last, and since when (ns) only holders were awaited. Null: none was.</summary>
+    /// <summary>
+    /// Returns the holder that was the last to let an entry commit, and the time in ns since which the commit had
+    /// waited only for holders. Returns null if the commit waited for no holder.
+    /// </summary>
     public (MemberId Holder, long Since)? Awaited(long index, long term, long committed) =>
         quorum?.Reached(index, term) is { } since
         && since < committed
@@ -70,13 +80,13 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
     {
         public MemberId Id => id;
 
-        /// <summary>Up to where this member let the leader commit.</summary>
+        /// <summary>Records when this holder let the leader commit up to each index.</summary>
         public PositionHistory Passed { get; } = new(0, 0);
 
-        /// <summary>Only during a tick.</summary>
+        /// <summary>The member's lease during a call of <see cref="Tick"/>. It is null between two calls.</summary>
         public GrantedLease? Lease { get; set; }
 
-        /// <summary>At the tick before.</summary>
+        /// <summary>True if the member had a lease at the previous tick.</summary>
         public bool HadLease { get; set; }
     }
 }

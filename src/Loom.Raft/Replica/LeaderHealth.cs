@@ -4,15 +4,20 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// E8, N3: whether this replica should go on leading. A leader whose own flush hangs still sends heartbeats and lets
-/// the others commit, but applies nothing. In the end its window is full and no write of the cluster goes through.
-/// So the leader hands over in four cases:
-/// 1. The others have flushed what it has not flushed for half an election timeout. Where all disks are equally slow,
-/// no other leader would be better, and leadership stays.
-/// 2. Its flushes have been four times slower than the quorum's for five seconds.
-/// 3. Its applier has been stuck for ten seconds.
-/// 4. Its state was found to be wrong (S5). Then it hands over at once.
+/// Transfers leadership to another voter when this leader's own disk, applier or state is in trouble (rules E8 and N3).
 /// </summary>
+/// <remarks>
+/// <para>A leader whose flush hangs still sends heartbeats, so no election replaces it. The others can still commit,
+/// but it applies nothing, and in the end it refuses every write of the cluster. So the leader transfers leadership in
+/// four cases:</para>
+/// <list type="number">
+/// <item>Its flush has hung for half an election timeout, and the others have committed entries that it has not
+/// flushed. If all disks are equally slow, no other leader would be better, and leadership stays.</item>
+/// <item>Its flushes have been four times slower than the quorum's for five seconds.</item>
+/// <item>Its applier has been stuck for ten seconds.</item>
+/// <item>Its state was found to be wrong (rule S5). Then it transfers at once.</item>
+/// </list>
+/// </remarks>
 internal sealed class LeaderHealth(
     ReplicaOptions options,
     RaftCore core,
@@ -23,18 +28,20 @@ internal sealed class LeaderHealth(
     ReplicaEffects effects
 )
 {
-    /// <summary>N3.</summary>
-    private const long ApplyLimit = 10_000_000_000;
+    /// <summary>
+    /// How long the applier may make no progress before the leader transfers leadership, in ns (rule N3).
+    /// </summary>
+    private const long MaxApplyStall = 10_000_000_000;
 
     private readonly StallDetector flush = new(options.ElectionTimeout / 2);
-    private readonly StallDetector apply = new(ApplyLimit);
+    private readonly StallDetector apply = new(MaxApplyStall);
     private readonly FlushPace pace = new();
     private long askAgainAt;
 
-    /// <summary>When to look again.</summary>
+    /// <summary>The time at which <see cref="Check"/> must be called at the latest, in ns.</summary>
     public long NextTick { get; private set; } = long.MaxValue;
 
-    /// <summary>After every step.</summary>
+    /// <summary>Starts a transfer of leadership if this leader is unfit. Call it after every step.</summary>
     public void Check(long now)
     {
         if (!MustHandOver(now))
@@ -44,7 +51,10 @@ internal sealed class LeaderHealth(
         effects.Unfit |= transfers.TryHandOver(now);
     }
 
-    /// <summary>Says so again only after two election timeouts, for a hand-over may fail.</summary>
+    /// <summary>
+    /// Returns whether to start a transfer now. A transfer may fail, so it returns true again after two election
+    /// timeouts.
+    /// </summary>
     private bool MustHandOver(long now)
     {
         flush.Tick(now, log.WriteSequence, log.DurableSequence);
@@ -74,7 +84,7 @@ internal sealed class LeaderHealth(
             return ask;
         }
 
-        // Overdue and not behind: the next event that moves the commit index looks again by itself.
+        // An overdue flush needs no timer while the others are not ahead, because a commit brings another step anyway.
         NextTick = Math.Min(After(flush.Deadline, now), After(apply.Deadline, now));
         return false;
     }

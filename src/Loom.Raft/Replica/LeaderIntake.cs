@@ -4,11 +4,13 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Gathers everything that wants to be appended here in one step, forwarded or local, into one Propose, and sends each
-/// response back to where it came from.
-/// Every body is verified before it can be appended (L10). Only a candidate keeps writes in here beyond a step:
-/// for two election timeouts at most, and each voter bounds what it sends (P5).
+/// Gathers all proposals of one step, both forwarded and local, and passes them to the core as one batch. It then
+/// returns each receipt or refusal to the sender of that proposal.
 /// </summary>
+/// <remarks>
+/// A forwarded body is verified before it can be appended (rule L10). Proposals stay here beyond a step only while this
+/// member is a candidate. That lasts two election timeouts at most, and each voter bounds what it sends (rule P5).
+/// </remarks>
 internal sealed class LeaderIntake(
     MemberId self,
     ConsensusDriver consensus,
@@ -20,14 +22,18 @@ internal sealed class LeaderIntake(
     private readonly List<ForwardProposals> forwarded = [];
     private readonly List<ProposalItem> items = [];
     private readonly List<MemberId> senders = [];
+
+    /// <summary>
+    /// For each forwarded item of the batch, the message that brought it and its position in that message.
+    /// </summary>
     private readonly List<(int Message, int Position)> origins = [];
 
-    /// <summary>Local proposals that the forwarder brought here.</summary>
+    /// <summary>This member's own proposals for the next batch. The forwarder adds them.</summary>
     public List<Pending> Local { get; } = [];
 
     public void Add(ForwardProposals message) => forwarded.Add(message);
 
-    /// <summary>Once in a step.</summary>
+    /// <summary>Passes the gathered proposals to the core, and sends the receipts. Call it once in a step.</summary>
     public void Propose(long now)
     {
         if (forwarded.Count == 0 && Local.Count == 0)
@@ -46,7 +52,12 @@ internal sealed class LeaderIntake(
         Finish(receipts);
     }
 
-    /// <summary>What to propose; the tag of each is its position. Null if there is nothing.</summary>
+    /// <summary>
+    /// Returns the event with all intact proposals, or null if there is none. Each item's tag is its position in the
+    /// event.
+    /// </summary>
+    /// <param name="receipts">The receipts for each forwarded message. Each starts as the refusal <c>Invalid</c>, which
+    /// stays if the body is damaged.</param>
     private Propose? Gather(out ProposalResponse[][] receipts)
     {
         items.Clear();
@@ -79,7 +90,10 @@ internal sealed class LeaderIntake(
         return items.Count == 0 ? null : new Propose(items) { Senders = senders };
     }
 
-    /// <summary>Takes one response of the core.</summary>
+    /// <summary>
+    /// Stores the core's response in the receipts of a forwarded proposal, or passes it to the proposer for a local
+    /// one.
+    /// </summary>
     private void Respond(long now, in ProposalResponse response, ProposalResponse[][] receipts)
     {
         int item = (int)response.Tag;
@@ -94,7 +108,7 @@ internal sealed class LeaderIntake(
         }
     }
 
-    /// <summary>Sends the receipts and forgets.</summary>
+    /// <summary>Sends the receipts, and clears the batch.</summary>
     private void Finish(ProposalResponse[][] receipts)
     {
         for (int m = 0; m < receipts.Length; m++)

@@ -6,9 +6,13 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Joins the readers of this member to its read lease. The member wants a lease while it has readers, and for a while
-/// after the last. After each step it publishes what they may read (G4).
+/// Lets readers on any thread use this member's read lease, with which a linearizable read needs no network.
 /// </summary>
+/// <remarks>
+/// The member asks for a lease only while it has readers, and for a while after the last one, because writes must wait
+/// for each holder. After each step it publishes an immutable value. That says until when the lease lasts, and which
+/// received entries a read may have to wait for (rule G4).
+/// </remarks>
 internal sealed class LeaseReads(
     ReplicaOptions options,
     RaftCore core,
@@ -18,13 +22,23 @@ internal sealed class LeaseReads(
     CallGate gate
 )
 {
-    /// <summary>Bytes of the entries that readers look through at most, in batches of the applier: 64 MiB.</summary>
+    /// <summary>
+    /// The max bytes of unapplied writes that readers look through, as a multiple of the applier's batch size. By
+    /// default that makes 64 MiB.
+    /// </summary>
     private const int MaxPendingBatches = 16;
 
+    /// <summary>
+    /// The writes that this member has received and not applied, oldest first. A read waits only for those that may
+    /// change its keys (rule G7).
+    /// </summary>
     private readonly Queue<PendingEntry> pending = new();
+
     private long pendingBytes;
 
-    // Entries up to here were too large to keep. Readers wait for them, whatever they write.
+    /// <summary>
+    /// The index up to which entries were too large to keep. Readers wait for them, whatever they write.
+    /// </summary>
     private long skipped;
     private PendingEntry? newest;
     private volatile ReadLease? published;
@@ -38,13 +52,14 @@ internal sealed class LeaseReads(
     public ReadLease? Published => published;
 
     /// <summary>
-    /// For a reader, on any thread. It must compare its clock with <see cref="ReadLease.Until"/> after the read has begun.
+    /// Returns the lease for a read, on any thread. The reader must compare its clock with
+    /// <see cref="ReadLease.Until"/> after the read has started.
     /// </summary>
-    /// <param name="scope">The scope that the read is known to lie in. An empty text stands for a read of the whole state.</param>
-    /// <returns>
-    /// The lease, or null if there is none for exactly this scope. If the cluster has leases for this scope, the member
-    /// asks for one. Any other read leaves it without a lease, so that it slows no write (G9).
-    /// </returns>
+    /// <param name="scope">The scope that the read is known to lie in. An empty text stands for a read of the whole
+    /// state.</param>
+    /// <returns>The lease, or null if there is none for exactly this scope. If the cluster has leases for this scope,
+    /// the call also makes the member ask for one. Any other read does not, so that it slows no write (rule
+    /// G9).</returns>
     public ReadLease? Take(string scope = "")
     {
         if (scope != scopeInForce)
@@ -52,7 +67,7 @@ internal sealed class LeaseReads(
             return null;
         }
 
-        // Only a change is written, so that readers on many cores share the line of the cache.
+        // Write the flag only if it changes, so that readers on many cores do not fight over its cache line.
         if (!hasReaders)
         {
             hasReaders = true;
@@ -62,6 +77,10 @@ internal sealed class LeaseReads(
         return published is { } lease && lease.Scope == scope ? lease : null;
     }
 
+    /// <summary>
+    /// Tells the core whether a lease is wanted, and publishes or withdraws the current one. Call it at the end of each
+    /// step.
+    /// </summary>
     public void Advance(long now)
     {
         FollowScope();
@@ -94,14 +113,17 @@ internal sealed class LeaseReads(
         }
     }
 
-    /// <summary>From now on no read is served by a lease.</summary>
+    /// <summary>Takes the published lease back, so that no further read is served by it.</summary>
     public void Withdraw()
     {
         published = null;
         ForgetPending();
     }
 
-    /// <summary>The readers of the former scope say nothing about whether a lease for the new one is worth its cost.</summary>
+    /// <summary>
+    /// Adopts the scope of a new configuration, and forgets the readers of the former scope. They say nothing about
+    /// whether a lease for the new scope is worth its cost.
+    /// </summary>
     private void FollowScope()
     {
         if (ReferenceEquals(configuration, core.Configuration))
@@ -143,7 +165,10 @@ internal sealed class LeaseReads(
         }
     }
 
-    /// <summary>Keeps exactly the entries behind one index, up to another. Inside a term both only grow.</summary>
+    /// <summary>
+    /// Makes the pending writes those of the entries after <paramref name="behind"/>, up to <paramref name="last"/>.
+    /// Within a term, both indexes only grow.
+    /// </summary>
     private void KeepPending(long behind, long last)
     {
         while (pending.TryPeek(out PendingEntry? oldest) && oldest.Index <= behind)
@@ -177,18 +202,23 @@ internal sealed class LeaseReads(
         }
     }
 
-    /// <summary>Each write of a shared entry stands there by itself. A withdrawn one stands for every key.</summary>
+    /// <summary>
+    /// Adds an entry to the pending writes, with one item for each write of a shared entry. A withdrawn write counts as
+    /// a write to every key.
+    /// </summary>
     private void AddPending(in Entry entry)
     {
         if (entry.Kind != EntryKind.Command)
         {
-            pending.Enqueue(newest = new PendingEntry(entry.Index, false, default, newest));
+            newest = new PendingEntry(entry.Index, false, default, newest);
+            pending.Enqueue(newest);
             return;
         }
 
         foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
         {
-            pending.Enqueue(newest = new PendingEntry(entry.Index, true, write, newest));
+            newest = new PendingEntry(entry.Index, true, write, newest);
+            pending.Enqueue(newest);
             pendingBytes += write.Length;
         }
     }
@@ -196,6 +226,8 @@ internal sealed class LeaseReads(
     private void ForgetPending()
     {
         pending.Clear();
-        (newest, pendingBytes, skipped) = (null, 0, 0);
+        newest = null;
+        pendingBytes = 0;
+        skipped = 0;
     }
 }

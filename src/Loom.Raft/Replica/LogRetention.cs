@@ -4,24 +4,32 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// How far the log may be cut after a checkpoint. Never above the checkpoint before it, to which this member may have
-/// to fall back (L9). A tail stays for members that are a little behind, and a leader keeps what members that it hears
-/// still lack, each up to a bound in bytes; beyond that a snapshot is the shorter way. While a member collects one, and
-/// until it has caught up, the log is kept from there on (S4).
-/// A pure policy: it only says an index.
+/// Decides how much of the log's start may be cut off after a checkpoint. It only returns an index, and changes
+/// nothing.
 /// </summary>
+/// <remarks>
+/// <para>The log keeps all entries after the previous checkpoint, to which this member may have to fall back (rule L9).
+/// It also keeps the following, each up to a limit in bytes, beyond which a snapshot is the quicker way:</para>
+/// <list type="bullet">
+/// <item>The last applied entries, for members that are a little behind.</item>
+/// <item>On a leader, the entries that a responding member still lacks.</item>
+/// <item>On a leader, the entries after a snapshot that a member downloads, until that member has caught up (rule
+/// S4).</item>
+/// </list>
+/// </remarks>
 internal sealed class LogRetention(ReplicaOptions options)
 {
-    /// <summary>A member that is silent for longer is not waited for.</summary>
+    /// <summary>The silence after which no entries are kept for a member any more, in ns.</summary>
     private long Timeout => 10 * options.ElectionTimeout;
 
-    /// <summary>The index up to which entries may leave; the log's base if none may.</summary>
-    /// <param name="now">The monotonic clock.</param>
-    /// <param name="previous">Index of the checkpoint before the newest.</param>
-    /// <param name="applied">Everything up to here is applied here.</param>
+    /// <summary>Returns the index up to which entries may be dropped. That is the log's base if none may.</summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="previous">The index of the checkpoint before the newest.</param>
+    /// <param name="applied">The index up to which this replica has applied the log.</param>
     /// <param name="log">The log.</param>
-    /// <param name="peers">On a leader: the others. Elsewhere empty.</param>
-    /// <param name="pins">The index that each such member needs. One that is beyond the bound costs the others nothing.</param>
+    /// <param name="peers">The other members if this member leads, or else an empty list.</param>
+    /// <param name="pins">For each member with a snapshot, the index from which it needs the log. An index that is too
+    /// far back is ignored, and does not affect the others.</param>
     public long Limit(
         long now,
         long previous,
@@ -42,7 +50,7 @@ internal sealed class LogRetention(ReplicaOptions options)
         {
             if (now - peers[i].LastHeard <= Timeout && !peers[i].NeedsSnapshot)
             {
-                // Of one that is still probed nothing is known yet: it may need everything.
+                // While the leader still probes a member, that member's log is unknown, and may lack everything.
                 limit = Keep(
                     limit,
                     peers[i].Replicating ? peers[i].Match : log.BaseIndex,
@@ -60,16 +68,23 @@ internal sealed class LogRetention(ReplicaOptions options)
         return Math.Max(log.BaseIndex, limit);
     }
 
+    /// <summary>
+    /// Lowers <paramref name="limit"/> to <paramref name="from"/>, unless the log no longer reaches back that far or
+    /// would then keep too many bytes.
+    /// </summary>
     private static long Keep(long limit, long from, IReplicaLog log, long maxBytes) =>
         from < limit && from >= log.BaseIndex && log.BytesAbove(from) <= maxBytes ? from : limit;
 
-    /// <summary>Large entries: fewer of them stay, as many as the bound in bytes allows.</summary>
+    /// <summary>
+    /// Returns the index after which entries are kept for members that are a little behind. If the entries are large,
+    /// fewer of them fit the limit in bytes.
+    /// </summary>
     private long Tail(long previous, long applied, IReplicaLog log)
     {
         long low = Math.Max(log.BaseIndex, applied - options.SnapshotCatchUpEntries);
-        long most = options.SnapshotCatchUpBytes;
-        return low < previous && log.BytesAbove(low) > most
-            ? Bisection.First(low, previous, (log, most), static (at, s) => s.log.BytesAbove(at) <= s.most)
+        long maxBytes = options.SnapshotCatchUpBytes;
+        return low < previous && log.BytesAbove(low) > maxBytes
+            ? Bisection.First(low, previous, (log, maxBytes), static (at, s) => s.log.BytesAbove(at) <= s.maxBytes)
             : low;
     }
 }

@@ -5,21 +5,23 @@ using Loom.Raft.Topology;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>A caller's wish to change the members.</summary>
-/// <param name="Change">What to do.</param>
-/// <param name="Deadline">Absolute, ns.</param>
-/// <param name="Caller">The driver's own; comes back with the completion.</param>
+/// <summary>A caller's request to change the members.</summary>
+/// <param name="Change">The change to make.</param>
+/// <param name="Deadline">The time at which the caller stops waiting, in ns.</param>
+/// <param name="Caller">The driver's object for the caller, which comes back with the completion.</param>
 internal sealed record MembershipRequest(MembershipChange Change, long Deadline, object? Caller);
 
-/// <summary>How it ended, for the caller.</summary>
+/// <summary>Tells a caller how its change of the members has ended.</summary>
 internal readonly record struct MembershipCompletion(MembershipRequest Request, MembershipOutcome Outcome);
 
-/// <summary>
-/// Brings changes of the members to their end. The leader decides each by its own configuration
-/// (<see cref="MembershipPlan"/>), proposes it, and looks again until it stands committed. Another member sends its
-/// callers' changes to the leader, again and again until one responds. What was done already is not done again: the
-/// configurations of the log tell.
-/// </summary>
+/// <summary>Carries out the changes of the members that callers ask for, on any member.</summary>
+/// <remarks>
+/// <para>The leader plans each change from its own configuration (<see cref="MembershipPlan"/>), proposes it, and
+/// checks again until it is committed. Any other member forwards its callers' changes to the leader, and retries until
+/// a leader responds.</para>
+/// <para>A retry never makes a change twice, because the leader first looks for the change in the configurations of its
+/// log (rule E4).</para>
+/// </remarks>
 internal sealed class MembershipRequests(
     ReplicaOptions options,
     RaftCore core,
@@ -33,14 +35,23 @@ internal sealed class MembershipRequests(
     private readonly ForwardedChanges forwarded = new(options, core, effects);
     private readonly List<PeerView> peers = [];
 
-    // Not from one on: the leader may still work on what a former process of this member has asked for.
+    /// <summary>
+    /// The tag of the newest request. Tags start at a random number, because the leader may still work on a request of
+    /// an earlier process of this member.
+    /// </summary>
     private ulong lastTag = FirstTag(options);
     private long tickAt;
 
-    /// <summary>When to look again; long.MaxValue: nothing is under way.</summary>
+    /// <summary>
+    /// The time at which <see cref="Advance"/> must be called at the latest, or long.MaxValue if no change is under
+    /// way.
+    /// </summary>
     public long NextDeadline => callers.Count == 0 && forwarded.AreNone ? long.MaxValue : tickAt;
 
-    /// <summary>A caller on this member. It has made sure that this replica knows the newest configuration.</summary>
+    /// <summary>
+    /// Takes the request of a caller on this member, or fails it with <paramref name="refusal"/> if that is not 0. The
+    /// caller must have made sure that this replica knows the newest configuration.
+    /// </summary>
     public void Submit(long now, MembershipRequest request, RaftErrorCode refusal)
     {
         if (refusal != 0)
@@ -49,8 +60,8 @@ internal sealed class MembershipRequests(
             return;
         }
 
-        // Later, a member that is gone is one that this very change has removed. A change that is not committed may still
-        // be lost, and a member with it, or come back with it.
+        // Check for unknown members now, because later a missing member may be one that this very change has removed.
+        // Both configurations must lack it: an uncommitted change may still be lost, and remove or restore it.
         ConfigurationAt committed = core.Configurations.Last(at => at.Index <= core.Commit);
         if (
             MembershipPlan.UnknownOf(core.Configuration, request.Change) is { } unknown
@@ -67,17 +78,17 @@ internal sealed class MembershipRequests(
         tickAt = now;
     }
 
-    /// <summary>Another member's caller, here on the leader.</summary>
+    /// <summary>Takes a request that another member has forwarded to this one as its leader.</summary>
     public void Take(long now, ForwardChange message)
     {
         forwarded.Take(now, message);
         tickAt = now;
     }
 
-    /// <summary>The leader has ended what was sent to it.</summary>
+    /// <summary>Takes the leader's response to a request that this member has forwarded.</summary>
     public void Take(long now, ForwardChangeOutcome message)
     {
-        // What an earlier leader refused, a later one may have been asked for since.
+        // Ignore the response of an earlier leader, because a later one may have been asked since, and may still agree.
         if (callers.Find(p => p.Tag == message.Tag && p.AskedIn == message.Term) is not { } pending)
         {
             return;
@@ -93,10 +104,12 @@ internal sealed class MembershipRequests(
         tickAt = now;
     }
 
-    /// <summary>After every step.</summary>
+    /// <summary>
+    /// Decides or forwards the open requests, and completes those that have ended. Call it after every step.
+    /// </summary>
     public void Advance(long now)
     {
-        // A new leader is asked at once: it may be about to take this member out, and to hear it no more.
+        // Ask a new leader at once, because it may be about to remove this member, and would then no longer hear it.
         bool isNewLeader = !core.Leader.IsNone && callers.Exists(p => p.AskedIn != core.Term);
         if (now < NextDeadline && !isNewLeader && !callers.Exists(p => p.Outcome is not null))
         {
@@ -117,7 +130,7 @@ internal sealed class MembershipRequests(
         }
     }
 
-    /// <summary>The replica ends: of what is under way the outcome is not known.</summary>
+    /// <summary>Fails all waiting callers, because the replica stops. Their changes may still be made.</summary>
     public void FailAll(RaftErrorCode code)
     {
         foreach (Pending pending in callers)
@@ -134,11 +147,14 @@ internal sealed class MembershipRequests(
         return options.Incarnation;
     }
 
-    /// <summary>On the leader: proposes what is left to do. Null: it is under way, or another change is.</summary>
-    /// <param name="now">The time.</param>
-    /// <param name="change">What to do.</param>
-    /// <param name="since">Index of the configuration that the caller came with.</param>
-    /// <param name="askedAt">When this leader was first asked.</param>
+    /// <summary>
+    /// Takes a change one step further on the leader, and proposes the new configuration when all its conditions hold.
+    /// </summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="change">The change to make.</param>
+    /// <param name="since">The index of the configuration that was committed when the caller asked.</param>
+    /// <param name="askedAt">The time at which this leader was first asked.</param>
+    /// <returns>The outcome, or null while this change or another one is still under way.</returns>
     private MembershipOutcome? Decide(long now, MembershipChange change, long since, long askedAt)
     {
         ConfigurationAt newest = core.Configurations[^1];
@@ -154,7 +170,7 @@ internal sealed class MembershipRequests(
         }
 
         core.Peers(peers);
-        PlannedChange planned = new MembershipPlan(newest.Configuration, IsInStep) { IsDead = IsDead }.Apply(change);
+        PlannedChange planned = new MembershipPlan(newest.Configuration, IsCaughtUp) { IsDead = IsDead }.Apply(change);
         if (planned.Wanted is { } wanted && !probe.IsKnown(now, askedAt, newest.Configuration, wanted))
         {
             return null;
@@ -175,7 +191,7 @@ internal sealed class MembershipRequests(
             return new MembershipOutcome(0, Index: newest.Index);
         }
 
-        if (planned.Wanted.Voters.Except(newest.Configuration.Voters).All(KnowsItsPlace))
+        if (planned.Wanted.Voters.Except(newest.Configuration.Voters).All(HasNewestConfiguration))
         {
             effects.AcceptedRisk = planned.AcceptedRisk ?? effects.AcceptedRisk;
             consensus.Step(now, new ProposeConfiguration(planned.Wanted));
@@ -183,7 +199,7 @@ internal sealed class MembershipRequests(
 
         return null;
 
-        bool KnowsItsPlace(MemberId id) => peers.Exists(p => p.Id == id && Promotion.Knows(p, newest.Index));
+        bool HasNewestConfiguration(MemberId id) => peers.Exists(p => p.Id == id && Promotion.Knows(p, newest.Index));
 
         bool IsSilent(PeerView peer) => now - peer.LastHeard >= options.DeadAfter;
 
@@ -192,7 +208,7 @@ internal sealed class MembershipRequests(
             && peers.Exists(p => p.Id == id && IsSilent(p))
             && !DeadStandbys.IsHeardBy(peers.Where(p => !IsSilent(p)), newest.Configuration, id);
 
-        bool IsInStep(MemberId id) =>
+        bool IsCaughtUp(MemberId id) =>
             id == options.Id
             || peers.Exists(p =>
                 p.Id == id && p.Replicating && p.Match + Replacement.CaughtUp >= core.Commit && Hears(now, p)
@@ -200,9 +216,12 @@ internal sealed class MembershipRequests(
     }
 
     /// <summary>
-    /// Whether the change has stood since its caller came, even if another one has undone it: made again, it would
-    /// bring back a removed member under its id (E1). Null: it never stood.
+    /// Looks for a configuration from index <paramref name="since"/> on that already contains the change. The change is
+    /// then done, even if a later one has undone it, because making it again could bring a removed member back under
+    /// its old id (rule E1).
     /// </summary>
+    /// <returns>Success if there is such a configuration, <c>OutcomeLost</c> if the log no longer tells and a repeat
+    /// could do harm, or else null.</returns>
     private MembershipOutcome? DoneSince(MembershipChange change, long since)
     {
         foreach (ConfigurationAt at in core.Configurations)
@@ -218,7 +237,7 @@ internal sealed class MembershipRequests(
             }
         }
 
-        // The configurations in between have left the log.
+        // If configurations since then have left the log, the change may have been made and undone unseen.
         bool undoesLater = change.Setting is not null || change.Steps.Any(step => step.Kind == MemberStepKind.Add);
         return core.Configurations[0].Index > since && undoesLater
             ? new MembershipOutcome(RaftErrorCode.OutcomeLost)
@@ -231,13 +250,17 @@ internal sealed class MembershipRequests(
     {
         if (pending.AskedIn != core.Term)
         {
-            (pending.AskedIn, pending.AskedAt) = (core.Term, now);
+            pending.AskedIn = core.Term;
+            pending.AskedAt = now;
         }
 
         return Decide(now, pending.Request.Change, pending.Since, pending.AskedAt);
     }
 
-    /// <summary>To the leader, and once more where no response comes.</summary>
+    /// <summary>
+    /// Forwards a request to a new leader, or again after an election timeout without a response. It always returns
+    /// null, because the outcome comes later as a message.
+    /// </summary>
     private MembershipOutcome? Ask(long now, Pending pending)
     {
         if (!core.Leader.IsNone && (pending.AskedIn != core.Term || now >= pending.AskAgainAt))
@@ -260,15 +283,22 @@ internal sealed class MembershipRequests(
     }
 
     /// <summary>
-    /// What the caller hears now, or null: a change that stands is seen here before it is reported. A member that leaves
-    /// by it does not get the entry any more.
+    /// Returns the outcome to report to the caller now, or null if it must keep waiting. A success is reported only
+    /// once this replica has applied the change, unless the change removes this member, which then no longer gets the
+    /// entry.
     /// </summary>
-    private MembershipOutcome? EndOf(long now, Pending pending) =>
-        pending.Outcome is { } outcome
-        && (!outcome.Succeeded || outcome.Index <= applyQueue.Applied || RemovesThisMember(pending.Request.Change))
-            ? outcome
-        : now >= pending.Request.Deadline ? new MembershipOutcome(RaftErrorCode.DeadlineExceeded)
-        : null;
+    private MembershipOutcome? EndOf(long now, Pending pending)
+    {
+        if (
+            pending.Outcome is { } outcome
+            && (!outcome.Succeeded || outcome.Index <= applyQueue.Applied || RemovesThisMember(pending.Request.Change))
+        )
+        {
+            return outcome;
+        }
+
+        return now >= pending.Request.Deadline ? new MembershipOutcome(RaftErrorCode.DeadlineExceeded) : null;
+    }
 
     private bool RemovesThisMember(MembershipChange change) =>
         change.Steps.Any(step => step.Kind == MemberStepKind.Remove && step.Id == options.Id);
@@ -279,15 +309,15 @@ internal sealed class MembershipRequests(
 
         public ulong Tag { get; } = tag;
 
-        /// <summary>Index of the committed configuration that the caller came with.</summary>
+        /// <summary>The index of the configuration that was committed when the caller asked.</summary>
         public long Since { get; } = since;
 
         public MembershipOutcome? Outcome { get; set; }
 
-        /// <summary>The term whose leader was asked last. Responses of others do not count any more.</summary>
+        /// <summary>The term of the leader that was asked last. Responses of other terms no longer count.</summary>
         public long AskedIn { get; set; } = -1;
 
-        /// <summary>Where this member leads: since when it has known of the change in this term.</summary>
+        /// <summary>If this member leads, the time since which it has known of the change in this term.</summary>
         public long AskedAt { get; set; }
 
         public long AskAgainAt { get; set; }

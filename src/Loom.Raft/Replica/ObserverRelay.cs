@@ -3,14 +3,17 @@ using Loom.Raft.Proposals;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>An observer of this member has sent writes, each in the envelope of its own session.</summary>
-/// <param name="Items">With the observer's tags.</param>
-/// <param name="Respond">Gets the receipt or the refusal of a write, at most once. It must be quick.</param>
-/// <param name="Taken">Called when the member has looked at them.</param>
+/// <summary>
+/// An observer that this member feeds has sent writes for the leader. Each already has the envelope of the observer's
+/// own session.
+/// </summary>
+/// <param name="Items">The writes, with the observer's tags.</param>
+/// <param name="Respond">Gets the receipt or the refusal of a write, at most once for each. It must be quick.</param>
+/// <param name="Taken">Is called once the member has passed the writes on, or has refused them.</param>
 internal sealed record RelayRequested(IReadOnlyList<ProposalItem> Items, Action<ProposalResponse> Respond, Action Taken)
     : CallerEvent
 {
-    /// <summary>None of the writes has left this member.</summary>
+    /// <summary>Refuses all the writes. Call it only if none of them has left this member.</summary>
     public void Refuse(ProposalRefusal refusal)
     {
         foreach (ProposalItem item in Items)
@@ -20,10 +23,11 @@ internal sealed record RelayRequested(IReadOnlyList<ProposalItem> Items, Action<
     }
 }
 
-/// <summary>
-/// Passes the writes of observers on to the leader, and the receipts back (O3). It sends each write once, and never
-/// again: so a refusal still proves that the attempt was not appended (P3). The observer repeats what stays silent.
-/// </summary>
+/// <summary>Passes the writes of observers on to the leader, and the receipts back (rule O3).</summary>
+/// <remarks>
+/// It sends each write once and never retries, so a refusal still proves that the attempt was not appended (rule P3).
+/// The observer itself retries a write that gets no response.
+/// </remarks>
 internal sealed class ObserverRelay(
     ReplicaOptions options,
     Forwarder forwarder,
@@ -33,27 +37,39 @@ internal sealed class ObserverRelay(
 {
     private readonly Dictionary<ulong, (RelayRequested Request, int Position)> unreceipted = [];
 
-    // Random like the forwarder's, so that the tags of the two do not meet.
-    private ulong nextTag = new SeededRandom(options.Seed ^ ~options.Incarnation).Next();
+    /// <summary>
+    /// The tag of the newest relayed write. It starts at a random number, so that these tags do not collide with the
+    /// forwarder's.
+    /// </summary>
+    private ulong lastTag = new SeededRandom(options.Seed ^ ~options.Incarnation).Next();
     private long bytesInFlight;
     private long progressAt;
     private bool hasLocal;
 
-    /// <summary>Half of what the member's own writes may have, so that observers do not fill the channel to the leader.</summary>
-    private long MostBytes => options.MaxForwardInFlightBytes / 2;
+    /// <summary>
+    /// The max bytes of relayed writes without a receipt. It is half the limit of the member's own writes, so that
+    /// observers cannot fill the channel to the leader.
+    /// </summary>
+    private long MaxBytesInFlight => options.MaxForwardInFlightBytes / 2;
 
+    /// <summary>
+    /// Sends an observer's writes to the leader. It refuses them if <paramref name="gate"/> is an error, the leader is
+    /// not connected, or too much is in flight.
+    /// </summary>
     public void Take(long now, RelayRequested request, MemberId leader, RaftErrorCode gate)
     {
         if (unreceipted.Count == 0 || now - progressAt > options.ElectionTimeout)
         {
             unreceipted.Clear();
-            (bytesInFlight, progressAt) = (0, now);
+            bytesInFlight = 0;
+            progressAt = now;
         }
 
         bool isHere = leader == options.Id;
-        if (gate != 0 || !(isHere || (forwarder.IsConnected(leader) && bytesInFlight < MostBytes)))
+        bool canSend = isHere || (forwarder.IsConnected(leader) && bytesInFlight < MaxBytesInFlight);
+        if (gate != 0 || !canSend)
         {
-            // After NotLeader the observer tries again. Overloaded would reach its caller.
+            // The observer retries after NotLeader, but fails its caller after Overloaded.
             request.Refuse(gate == RaftErrorCode.Overloaded ? ProposalRefusal.Overloaded : ProposalRefusal.NotLeader);
         }
         else
@@ -63,14 +79,23 @@ internal sealed class ObserverRelay(
                 leader,
                 [.. request.Items.Select((_, at) => Follow(request, at))]
             );
-            hasLocal |= isHere;
-            (isHere ? intake.Add : (Action<ForwardProposals>)outbox.Add)(message);
+            if (isHere)
+            {
+                hasLocal = true;
+                intake.Add(message);
+            }
+            else
+            {
+                outbox.Add(message);
+            }
         }
 
         request.Taken();
     }
 
-    /// <summary>False: the receipt is not for an observer.</summary>
+    /// <summary>
+    /// Passes a receipt on to the observer that waits for it. Returns false if the receipt is not for a relayed write.
+    /// </summary>
     public bool OnReceipt(long now, in ProposalResponse response)
     {
         if (!unreceipted.Remove(response.Tag, out (RelayRequested Request, int Position) own))
@@ -79,12 +104,16 @@ internal sealed class ObserverRelay(
         }
 
         ProposalItem item = own.Request.Items[own.Position];
-        (bytesInFlight, progressAt) = (bytesInFlight - item.Body.Length, now);
+        bytesInFlight -= item.Body.Length;
+        progressAt = now;
         own.Request.Respond(response with { Tag = item.Tag });
         return true;
     }
 
-    /// <summary>Behind the intake: takes the receipts out of the outbox that this member has addressed to itself.</summary>
+    /// <summary>
+    /// Passes on the receipts that this member, as the leader, has addressed to itself, and removes them from the
+    /// outbox. Call it after <see cref="LeaderIntake.Propose"/>.
+    /// </summary>
     public void TakeLocalReceipts(long now)
     {
         if (!hasLocal)
@@ -104,11 +133,14 @@ internal sealed class ObserverRelay(
         hasLocal = false;
     }
 
+    /// <summary>
+    /// Returns a write under a new tag of this member, and remembers which observer waits for its receipt.
+    /// </summary>
     private ProposalItem Follow(RelayRequested request, int position)
     {
         ProposalItem item = request.Items[position];
-        unreceipted[++nextTag] = (request, position);
+        unreceipted[++lastTag] = (request, position);
         bytesInFlight += item.Body.Length;
-        return item with { Tag = nextTag };
+        return item with { Tag = lastTag };
     }
 }

@@ -2,13 +2,15 @@ using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>What the applier holds when a replica is built: the state of a checkpoint, or nothing.</summary>
-/// <param name="Index">Everything up to here is applied.</param>
-/// <param name="Term">Term of that entry.</param>
-/// <param name="ClusterTime">Cluster time of that entry (T5).</param>
-/// <param name="ApplyHash">Rolling hash up to there (S5).</param>
-/// <param name="CheckpointIndex">Index of the newest durable checkpoint; 0: none.</param>
-/// <param name="PreviousCheckpointIndex">Index of the one before it; 0: none.</param>
+/// <summary>
+/// The position of the state that the applier has opened or installed. All values are 0 for an empty state.
+/// </summary>
+/// <param name="Index">The index of the last entry that the state contains.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="ClusterTime">The cluster time in that entry, in ns (rule T5).</param>
+/// <param name="ApplyHash">The rolling hash up to that entry (rule S5).</param>
+/// <param name="CheckpointIndex">The index of the newest durable checkpoint, or 0 if there is none.</param>
+/// <param name="PreviousCheckpointIndex">The index of the checkpoint before it, or 0 if there is none.</param>
 internal readonly record struct OpenedState(
     long Index,
     long Term,
@@ -19,10 +21,11 @@ internal readonly record struct OpenedState(
 )
 {
     /// <summary>
-    /// L9 at open: the state is not ahead of the log, and the log goes on from it. A state beyond the log, or of
-    /// another term at its index, shows that the log lost entries that it had promised.
+    /// Verifies at a start that the log continues from this state (rule L9). If the state is ahead of the log, or the
+    /// log has another term at its index, the log has lost entries that it had flushed.
     /// </summary>
-    /// <exception cref="CorruptionException">This member is damaged.</exception>
+    /// <exception cref="CorruptionException">The log has lost entries, so this member is damaged.</exception>
+    /// <exception cref="SnapshotNeededException">The log starts after the end of the state.</exception>
     public void Check(IRaftLog log)
     {
         if (Index > log.LastIndex)

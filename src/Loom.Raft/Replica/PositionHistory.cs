@@ -2,27 +2,28 @@ using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>
-/// When a position in the log, such as its flushed end, reached each index. The ring holds the last moves, and the
-/// oldest gives way. One thread writes at a time, without a lock or an allocation. Any thread may read.
-/// </summary>
+/// <summary>Records when a position in the log, such as its flushed end, reached each index.</summary>
 /// <remarks>
-/// A mark says: the position was at this entry of this term. So it covered every earlier entry of the same term. An entry
-/// that another leader put at the same index has another term, and never matches.
+/// <para>A ring buffer holds a mark for each of the last moves, and overwrites the oldest. One thread writes at a time,
+/// without a lock or an allocation. Any thread may read.</para>
+/// <para>A mark says that the position was at a certain entry of a certain term, so it also covers every earlier entry
+/// of that term. An entry that another leader put at the same index has another term, and never matches.</para>
 /// </remarks>
 internal sealed class PositionHistory
 {
-    /// <summary>More than a second of the fastest disks. Reports ask after a fraction of that.</summary>
+    /// <summary>
+    /// The number of moves that are kept. That is more than a second on the fastest disks, and reports ask much sooner.
+    /// </summary>
     public const int Capacity = 8192;
 
     private readonly Mark[] marks = new Mark[Capacity];
     private Mark newest;
     private long count;
 
-    /// <summary>Where the position is now. The times of the entries up to there are not known.</summary>
+    /// <summary>Starts with the position at this entry. The times of the entries up to there are not known.</summary>
     public PositionHistory(long index, long term) => Add(index, term, 0);
 
-    /// <summary>The position is at this index now. An index outside the log is ignored.</summary>
+    /// <summary>Records that the position is at this index now. An index outside the log is ignored.</summary>
     public void Note(IRaftLog log, long index, long now)
     {
         if (index < log.BaseIndex || index > log.LastIndex)
@@ -43,7 +44,10 @@ internal sealed class PositionHistory
         Add(index, term, now);
     }
 
-    /// <summary>When the position reached this entry. Null: it has not, or the ring no longer holds the moment.</summary>
+    /// <summary>
+    /// Returns the time at which the position reached an entry, or null if it has not yet, or that time is no longer
+    /// kept.
+    /// </summary>
     public long? Reached(long index, long term)
     {
         long end = Volatile.Read(ref count);
@@ -53,18 +57,25 @@ internal sealed class PositionHistory
             Mark mark = marks[number % Capacity];
             if (mark.Term < term || (mark.Term == term && mark.Index < index))
             {
-                // Only this earlier mark proves that the one after it was the first. The writer may have overtaken us.
+                // This mark lies before the entry, which proves that the following mark was the first to cover it. But
+                // the writer may have overwritten the marks while we read them.
                 Volatile.ReadBarrier();
                 return Volatile.Read(ref count) - number < Capacity ? reached : null;
             }
 
-            reached = mark.Term == term ? mark.Time : reached;
+            if (mark.Term == term)
+            {
+                reached = mark.Time;
+            }
         }
 
         return null;
     }
 
-    /// <summary>One move may pass the entries of several terms. Each term needs a mark at its last entry.</summary>
+    /// <summary>
+    /// Adds a mark at the last entry of each earlier term that one move has passed, because a mark covers only its own
+    /// term.
+    /// </summary>
     private void NoteTermsBetween(IRaftLog log, long index, long term, long now)
     {
         long from = Math.Max(newest.Index, log.BaseIndex);
@@ -86,7 +97,8 @@ internal sealed class PositionHistory
 
     private void Add(long index, long term, long time)
     {
-        marks[count % Capacity] = newest = new Mark(index, term, time);
+        newest = new Mark(index, term, time);
+        marks[count % Capacity] = newest;
         Volatile.Write(ref count, count + 1);
         Volatile.WriteBarrier();
     }

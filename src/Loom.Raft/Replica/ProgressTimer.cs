@@ -3,15 +3,15 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Measures how long work has waited without any of it completing, for the readiness of a replica (N7).
+/// Measures how long work has waited without any of it completing, for the readiness of a replica (rule N7).
 /// </summary>
 /// <remarks>
-/// Slow is not the same as stuck: with flushes of 3 s everywhere, writes still succeed. So the limit grows to twice what
-/// both of the last two waits took. One long wait, such as an outage, does not raise it.
+/// Slow is not the same as stuck: with flushes of 3 s everywhere, writes still succeed. So the limit grows to twice
+/// what both of the last two waits took. One long wait, such as an outage, does not raise it.
 /// </remarks>
-/// <param name="shortestLimit">The limit for work that is usually quick, in ns.</param>
-/// <param name="longestLimit">No slowness raises the limit above this, in ns.</param>
-internal sealed class ProgressTimer(long shortestLimit, long longestLimit)
+/// <param name="minLimit">The limit for work that is usually quick, in ns.</param>
+/// <param name="maxLimit">The bound above which no slowness raises the limit, in ns.</param>
+internal sealed class ProgressTimer(long minLimit, long maxLimit)
 {
     private const long Never = long.MaxValue;
 
@@ -22,9 +22,9 @@ internal sealed class ProgressTimer(long shortestLimit, long longestLimit)
     private long waitBefore;
     private bool isWaiting;
 
-    private long Limit => Math.Clamp(2 * Math.Min(lastWait, waitBefore), shortestLimit, longestLimit);
+    private long Limit => Math.Clamp(2 * Math.Min(lastWait, waitBefore), minLimit, maxLimit);
 
-    /// <summary>Call it after each step of the replica.</summary>
+    /// <summary>Updates the measurement. Call it after each step of the replica.</summary>
     /// <param name="now">The monotonic clock, in ns.</param>
     /// <param name="hasWork">Whether any work waits now.</param>
     /// <param name="completedSoFar">A number that changes whenever some of the work completes.</param>
@@ -38,7 +38,7 @@ internal sealed class ProgressTimer(long shortestLimit, long longestLimit)
             since = Never;
         }
 
-        // Callers that give up are no progress. But a replica that gets no more calls must become ready again by itself.
+        // Callers that give up are no progress. But a replica that gets no more calls must become ready again.
         if (!isWaiting && now - lastSeenWaiting > Limit)
         {
             since = Never;
@@ -57,7 +57,9 @@ internal sealed class ProgressTimer(long shortestLimit, long longestLimit)
         isWaiting = hasWork;
     }
 
-    /// <summary>Returns the present wait, or null if nothing waits and nothing has waited too long just before.</summary>
+    /// <summary>
+    /// Returns the present wait, or null if nothing waits and nothing has waited too long just before.
+    /// </summary>
     public WriteStall? Stall(StallCause cause) =>
         since != Never && (isWaiting || lastSeenWaiting - since >= Limit) ? new(cause, since, since + Limit) : null;
 }

@@ -5,48 +5,91 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Linearizable reads on every replica (R1): all that wait share one ReadIndex round; one round is out at a time. A
-/// request that arrives after the round was asked joins the next one, because the read index of the running one may be
-/// older than a write that this request must see. Then it waits for apply.
-/// Refused or silent rounds are asked again, under a new context, until each request's own deadline. That does not void
-/// the earlier round: its late response serves the requests that were in it.
-/// A request whose index a read lease has named needs no round, and waits for apply alone (G4).
-/// Bound: <see cref="ReplicaOptions.MaxWaitingReads"/> → Overloaded.
+/// Makes a linearizable read wait until this replica has applied every write that was acknowledged, by any member,
+/// before the read started (rule R1).
 /// </summary>
+/// <remarks>
+/// <para>Any replica may be behind without knowing it, even one that takes itself for the leader. So a read waits for
+/// two things, and then its caller reads the local state:</para>
+/// <list type="number">
+/// <item>It waits for a <i>read index</i> from the leader, which covers all that was committed when the request arrived
+/// there. The leader names it only after a quorum has confirmed that it still leads (<c>LeaderReads</c>).</item>
+/// <item>It waits until this replica has applied the log up to that index.</item>
+/// </list>
+/// <para>One request for a read index is called a <i>round</i> here. All waiting reads share it, and only one round is
+/// awaited at a time. For example, read A starts round 5, and the leader notes index 900. Then a write at index 901 is
+/// acknowledged, and read B arrives while round 5 is still unanswered. A completes once 900 is applied here. But B must
+/// see 901, so it may not use that answer, and waits for round 6.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>A response serves only the reads that arrived before its round was sent.</item>
+/// <item>A round that is refused or gets no response is retried under a new id, until each read's own deadline. A late
+/// response to the earlier round still serves the reads that were in it.</item>
+/// <item>A read that got its index from a read lease needs no round, and waits only for the applier (rule G4).</item>
+/// <item>Beyond <see cref="ReplicaOptions.MaxWaitingReads"/>, a read is refused as <c>Overloaded</c>.</item>
+/// </list>
+/// </remarks>
 internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> completions)
 {
+    /// <summary>The reads that have their read index and wait for the applier, grouped by that index.</summary>
     private readonly Queue<(long Index, List<ReadRequest> Requests)> applying = new();
+
+    /// <summary>The reads that wait for the next round to be sent.</summary>
     private readonly List<ReadRequest> gathering = [];
+
+    /// <summary>The reads that got their index from a read lease, and wait for the applier.</summary>
     private readonly List<ReadRequest> leased = [];
 
-    /// <summary>Requests that wait for a read index, in the order of their first rounds.</summary>
+    /// <summary>
+    /// The reads whose round was sent and that wait for a read index, in the order of their first rounds.
+    /// </summary>
     private List<ReadRequest> asked = [];
+
+    /// <summary>An empty list that is kept for reuse, so that a round need not grow a new one.</summary>
     private List<ReadRequest> spare = [];
-    private ulong context;
+
+    /// <summary>The id of the newest round that was sent.</summary>
+    private ulong newestRound;
+
+    /// <summary>True while the response to the newest round is awaited.</summary>
     private bool outstanding;
+
+    /// <summary>
+    /// The earliest time for the next round. It lies in the future during the backoff after a refusal.
+    /// </summary>
     private long askAt;
+
+    /// <summary>The time at which the newest round was sent.</summary>
     private long askedAt;
+
+    /// <summary>The number of reads that are not completed yet.</summary>
     private int waiting;
 
+    /// <summary>The backoff after a refused round, in ns.</summary>
     private long RetryAfter => options.HeartbeatInterval / 2;
 
-    private long SilenceAfter => options.ElectionTimeout / 2;
+    /// <summary>How long a round may go without a response before it is retried, in ns.</summary>
+    private long ResendAfter => options.ElectionTimeout / 2;
 
     private bool NeedsRound => gathering.Count > 0 || asked.Count > 0;
 
-    /// <summary>When <see cref="Sweep"/> is due.</summary>
+    /// <summary>The time at which <see cref="Sweep"/> must be called at the latest, in ns.</summary>
     public long SweepAt { get; private set; } = long.MaxValue;
 
-    /// <summary>A round is out. Requests that come now wait for its response.</summary>
+    /// <summary>
+    /// True while a request for a read index is unanswered. A read that arrives now must wait for the next request.
+    /// </summary>
     public bool IsAsking => outstanding;
 
+    /// <summary>Lets a read wait, or refuses it at once. Either way, it will get one completion.</summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="request">The read.</param>
+    /// <param name="gate">The reason why this replica takes no reads now, or 0 if it takes them.</param>
+    /// <param name="term">The current term. An index from a read lease counts only if the lease is of this
+    /// term.</param>
     public void Submit(long now, ReadRequest request, RaftErrorCode gate, long term)
     {
-        RaftErrorCode refusal =
-            gate != 0 ? gate
-            : request.Deadline <= now ? RaftErrorCode.DeadlineExceeded
-            : waiting >= options.MaxWaitingReads ? RaftErrorCode.Overloaded
-            : 0;
+        RaftErrorCode refusal = gate != 0 ? gate : RefusalOf(now, request);
         if (refusal != 0)
         {
             request.Done = true;
@@ -55,13 +98,35 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
 
         waiting++;
-        (request.Leased.Term == term && term > 0 ? leased : gathering).Add(request);
+        if (request.Leased.Term == term && term > 0)
+        {
+            leased.Add(request);
+        }
+        else
+        {
+            gathering.Add(request);
+        }
+
         SweepAt = Math.Min(SweepAt, request.Deadline);
     }
 
+    /// <summary>Returns the error for a read that is too late or finds too many others waiting, or else 0.</summary>
+    private RaftErrorCode RefusalOf(long now, ReadRequest request)
+    {
+        if (request.Deadline <= now)
+        {
+            return RaftErrorCode.DeadlineExceeded;
+        }
+
+        return waiting >= options.MaxWaitingReads ? RaftErrorCode.Overloaded : 0;
+    }
+
+    /// <summary>Fails a read whose caller has stopped waiting.</summary>
     public void Abandon(ReadRequest request) => Complete(request, RaftErrorCode.DeadlineExceeded, 0);
 
-    /// <summary>The context of a round to ask now, or 0. Everything gathered so far is in it.</summary>
+    /// <summary>Starts a round for all reads that lack a read index, if one is needed and may be sent now.</summary>
+    /// <returns>The id under which the caller must ask the core for a read index, or 0 if there is nothing to
+    /// ask.</returns>
     public ulong NextRound(long now)
     {
         if (outstanding || !NeedsRound || now < askAt)
@@ -69,25 +134,29 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
             return 0;
         }
 
-        context++;
+        newestRound++;
         foreach (ReadRequest request in gathering)
         {
-            request.Round = context;
+            request.Round = newestRound;
         }
 
         asked.AddRange(gathering);
         gathering.Clear();
         outstanding = true;
         askedAt = now;
-        SweepAt = Math.Min(SweepAt, now + SilenceAfter);
-        return context;
+        SweepAt = Math.Min(SweepAt, now + ResendAfter);
+        return newestRound;
     }
 
-    /// <summary>A response of the core. It serves no request that came after its round was asked.</summary>
+    /// <summary>
+    /// Takes the core's response to a round. The reads that arrived before that round was sent get its index, and
+    /// complete once <paramref name="applied"/> reaches it. After a refusal, the round is retried with a backoff.
+    /// </summary>
     public void OnResponse(long now, in ReadResponse response, long applied)
     {
-        bool isNewest = response.RequestId == context;
-        if (response.Index < 0)
+        bool isNewest = response.RequestId == newestRound;
+        bool isRefused = response.Index < 0;
+        if (isRefused)
         {
             if (isNewest && outstanding)
             {
@@ -97,15 +166,21 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
             return;
         }
 
-        outstanding &= !isNewest;
+        if (isNewest)
+        {
+            outstanding = false;
+        }
+
         int served = ServedBy(response.RequestId);
         if (served == 0)
         {
             return;
         }
 
+        // The served reads keep their list, and the later ones move to the spare list.
         List<ReadRequest> round = asked;
-        (asked, spare) = (spare, []);
+        asked = spare;
+        spare = [];
         asked.AddRange(CollectionsMarshal.AsSpan(round)[served..]);
         round.RemoveRange(served, round.Count - served);
         long index = response.Index;
@@ -113,7 +188,9 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         OnApplied(applied);
     }
 
-    /// <summary>How many of the asked requests were in this round or in an earlier one.</summary>
+    /// <summary>
+    /// Returns how many reads at the front of <see cref="asked"/> were first sent in this round or in an earlier one.
+    /// </summary>
     private int ServedBy(ulong round)
     {
         int served = asked.Count;
@@ -125,13 +202,12 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         return served;
     }
 
-    /// <summary>Completes every round whose index is applied.</summary>
+    /// <summary>Completes every read whose index is now applied.</summary>
     public void OnApplied(long applied)
     {
         ServeLeased(applied);
 
-        // Read indexes may fall between rounds (another leader knows less of the commit), so the order of the queue is
-        // no order of indexes.
+        // Look at all rounds. A later one may have a lower index, because a new leader may know less of the commit.
         for (int left = applying.Count; left > 0; left--)
         {
             (long Index, List<ReadRequest> Requests) round = applying.Dequeue();
@@ -151,7 +227,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
     }
 
-    /// <summary>Completes each request whose lease has named an index that is applied.</summary>
+    /// <summary>Completes each read that got its index from a read lease, if that index is applied.</summary>
     public void ServeLeased(long applied)
     {
         int kept = 0;
@@ -171,7 +247,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     }
 
     /// <summary>
-    /// A new leader: whatever was asked of the old one is void. Its log may never reach an index that a lease has named.
+    /// Puts the reads that have no read index yet into a new round, to be sent to the new leader at once. The reads of
+    /// a lease join them, because the new leader's log may never reach the index that the lease has named.
     /// </summary>
     public void OnLeaderChanged(long now)
     {
@@ -186,6 +263,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
     }
 
+    /// <summary>Stops waiting for the newest round, and allows the next one from this time on.</summary>
     private void AskAgain(long at)
     {
         outstanding = false;
@@ -193,18 +271,21 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         SweepAt = Math.Min(SweepAt, at);
     }
 
-    /// <summary>Checks the deadlines, and asks again if a round stays without a response.</summary>
+    /// <summary>
+    /// Fails the reads whose deadline has passed with the error <paramref name="expired"/>, and retries a round whose
+    /// response is overdue.
+    /// </summary>
     public void Sweep(long now, RaftErrorCode expired)
     {
         SweepAt = long.MaxValue;
-        if (outstanding && now - askedAt >= SilenceAfter)
+        if (outstanding && now - askedAt >= ResendAfter)
         {
             AskAgain(now);
         }
 
         if (outstanding)
         {
-            SweepAt = askedAt + SilenceAfter;
+            SweepAt = askedAt + ResendAfter;
         }
         else if (NeedsRound && askAt > now)
         {
@@ -241,6 +322,9 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         requests.RemoveRange(kept, requests.Count - kept);
     }
 
+    /// <summary>
+    /// Fails every waiting read, because the replica has failed or closes, or its state was found to be wrong.
+    /// </summary>
     public void FailAll(RaftErrorCode code)
     {
         outstanding = false;
@@ -256,6 +340,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
     }
 
+    /// <summary>Gives a read its result, unless it already has one.</summary>
     private void Complete(ReadRequest request, RaftErrorCode error, long index)
     {
         if (!request.Done)

@@ -1,27 +1,37 @@
 namespace Loom.Raft.Replica;
 
-/// <summary>A caller's wish for a linearizable barrier (R1).</summary>
-/// <param name="deadline">Absolute, ns.</param>
-/// <param name="caller">The driver's own; never read in here.</param>
+/// <summary>
+/// A caller's request to wait until this replica is up to date enough for a linearizable read (rule R1).
+/// </summary>
+/// <param name="deadline">The time at which the caller stops waiting, in ns.</param>
+/// <param name="caller">The driver's object for the caller. The replica only passes it back.</param>
 internal sealed class ReadRequest(long deadline, object? caller = null)
 {
     public long Deadline { get; } = deadline;
 
     public object? Caller { get; } = caller;
 
-    /// <summary>A read lease of this term has named the entry to wait for (G4). Term 0: the leader is asked.</summary>
+    /// <summary>
+    /// The term of a read lease, and the index that this lease makes the read wait for (rule G4). If the term is 0, the
+    /// read has no lease and the leader is asked for a read index.
+    /// </summary>
     public (long Term, long Index) Leased { get; init; }
 
-    /// <summary>The first round that was asked after this request had come. Its response serves it, and any later one.</summary>
+    /// <summary>
+    /// The id of the first round that was sent after this read arrived. The response to that round or to any later one
+    /// serves the read.
+    /// </summary>
     internal ulong Round { get; set; }
 
-    /// <summary>Completed or abandoned: the barrier drops it when it next meets it.</summary>
+    /// <summary>
+    /// True if the read is completed or abandoned. The barrier removes it from its lists when it next comes across it.
+    /// </summary>
     internal bool Done { get; set; }
 }
 
 /// <summary>
-/// The barrier holds: everything committed before the request is applied here, at <paramref name="Index"/> or beyond;
-/// or it failed.
+/// Tells a caller that it may read now, or why it may not. After a success, this replica has applied the log at least
+/// up to <paramref name="Index"/>, which covers all that was committed before the request.
 /// </summary>
 internal readonly record struct ReadCompletion(ReadRequest Request, RaftErrorCode Error, long Index)
 {

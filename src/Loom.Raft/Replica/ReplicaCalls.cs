@@ -5,8 +5,8 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Serves the callers on this member: writes, reads, transfers of leadership, changes of the configuration. Writes that
-/// other members forward to the leader come in here, too.
+/// Routes the calls on this member to the parts that serve them: writes, reads, transfers of leadership and changes of
+/// the configuration. It also takes the writes that other members forward to this one as their leader.
 /// </summary>
 internal sealed class ReplicaCalls(
     RaftCore core,
@@ -22,17 +22,20 @@ internal sealed class ReplicaCalls(
     List<ForwardMessage> outbox
 )
 {
+    /// <summary>The leader and term that the waiting reads were last told of.</summary>
     private (MemberId Leader, long Term) lastLeader;
+
+    /// <summary>The leader or likely winner of an election, and the term, that the proposer was last told of.</summary>
     private (MemberId Leader, long Term) lastExpected;
 
-    /// <summary>When <see cref="Advance"/> is due.</summary>
+    /// <summary>The time at which <see cref="Advance"/> must be called at the latest, in ns.</summary>
     public long NextDeadline =>
         Math.Min(
             Math.Min(Math.Min(gate.NextDeadline, transfers.NextDeadline), changes.NextDeadline),
             Math.Min(proposer.SweepAt, reads.SweepAt)
         );
 
-    /// <summary>What a caller asks for. A failed or closed replica still responds.</summary>
+    /// <summary>Takes a caller's request. A replica that has failed or closes still responds, with an error.</summary>
     public void Take(long now, CallerEvent one)
     {
         switch (one)
@@ -82,7 +85,9 @@ internal sealed class ReplicaCalls(
         return core.Configurations[^1] == basis;
     }
 
-    /// <summary>Writes of another member's callers, or what became of writes that were sent to the leader.</summary>
+    /// <summary>
+    /// Takes a message of the forward channel: another member's writes or changes, or the leader's response to ours.
+    /// </summary>
     public void Take(long now, ForwardMessage message)
     {
         switch (message)
@@ -111,7 +116,9 @@ internal sealed class ReplicaCalls(
         }
     }
 
-    /// <summary>Sends on what callers asked for, once for all of them, and checks their deadlines.</summary>
+    /// <summary>
+    /// Sends all writes and reads of this step on together, and handles the deadlines that have passed.
+    /// </summary>
     public void Advance(long now)
     {
         NoticeLeader(now);
@@ -129,21 +136,24 @@ internal sealed class ReplicaCalls(
         SendProposals(now);
         if (core.Role != RaftRole.Candidate)
         {
-            // The writes of its voters wait in a candidate. So the first round trip of its term carries them.
+            // A candidate keeps its voters' writes until it has won, so the first round trip of its term carries them.
             intake.Propose(now);
             relay.TakeLocalReceipts(now);
         }
 
-        if (reads.NextRound(now) is var context && context != 0)
+        ulong round = reads.NextRound(now);
+        if (round != 0)
         {
-            consensus.Step(now, new ReadIndexRequested(context));
+            consensus.Step(now, new ReadIndexRequested(round));
         }
 
         changes.Advance(now);
         transfers.Check(now);
     }
 
-    /// <summary>The replica ends: every caller learns what is known.</summary>
+    /// <summary>
+    /// Fails every waiting caller with this error and with what is known of its call, because the replica stops.
+    /// </summary>
     public void ConcludeAll(RaftErrorCode code)
     {
         proposer.ConcludeAll(code);
@@ -152,6 +162,7 @@ internal sealed class ReplicaCalls(
         changes.FailAll(code);
     }
 
+    /// <summary>Lets the waiting reads and writes retry if the leader or the term has changed.</summary>
     private void NoticeLeader(long now)
     {
         if (!core.Leader.IsNone && (core.Leader, core.Term) != lastLeader)
@@ -167,7 +178,10 @@ internal sealed class ReplicaCalls(
         }
     }
 
-    /// <summary>To the leader, which may be this member, or to the candidate of its vote.</summary>
+    /// <summary>
+    /// Sends the waiting writes to the leader, which may be this member. During an election, they go to the candidate
+    /// that this member has voted for.
+    /// </summary>
     private void SendProposals(long now)
     {
         int before = outbox.Count;

@@ -4,15 +4,38 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// One replica without threads, tasks or sockets (T2). It takes events, and then lets each part go on once for all of
-/// them: the core (<see cref="ConsensusDriver"/>), the callers (<see cref="ReplicaCalls"/>) and the state
-/// (<see cref="AppliedState"/>).
-/// Single-threaded: its driver calls <see cref="Step(long, ReadOnlySpan{ReplicaEvent})"/>, carries out the effects, and
-/// gives the log writer its batches (TakeBatch on this thread when <see cref="ReplicaEffects.LogWork"/>; write and
-/// flush elsewhere; <see cref="LogBatchCompleted"/> brings it back).
-/// Invariant (L9): applied ≤ handed over ≤ min(commit, durable here). Any exception in here means that the replica is
-/// broken: it stops (decision 0030).
+/// One whole replica as a step function: it takes events, such as a caller's write or a peer's message, and returns
+/// what its driver must send, flush and apply.
 /// </summary>
+/// <remarks>
+/// <para>The consensus core only agrees on a log. This class adds the callers (<see cref="ReplicaCalls"/>) and the
+/// state (<see cref="AppliedState"/>) to it, and runs the core through <see cref="ConsensusDriver"/>. It has no thread,
+/// task, socket or clock, so the simulator runs the same code as production (rule T2). Only one thread may call it at a
+/// time. It handles all events of a step first, and then lets each part act once, so writes and reads that arrive
+/// together share their messages and flushes.</para>
+/// <para>A write passes through several steps:</para>
+/// <list type="number">
+/// <item>A <see cref="ProposalRequested"/> event brings it. The <see cref="Proposer"/> gives it an id and sends it to
+/// the leader, which may be this member.</item>
+/// <item>The leader appends it and sends it to the others. On each member, <see cref="ReplicaEffects.LogWork"/> tells
+/// the driver to take a batch from the log on this thread, and to write and flush it on another. A
+/// <see cref="LogBatchCompleted"/> event reports the flush, and only then does the member acknowledge the entry.</item>
+/// <item>The leader commits the entry once a quorum has flushed it, and tells the others.</item>
+/// <item>When the entry is committed and also flushed here, <see cref="ReplicaEffects.Apply"/> hands it to the
+/// <see cref="Applier"/>.</item>
+/// <item>A <see cref="BatchApplied"/> event brings the outcome, and <see cref="ReplicaEffects.Proposals"/> completes
+/// the caller.</item>
+/// </list>
+/// <para>A linearizable read starts with a <see cref="ReadRequested"/> event, and waits in the
+/// <see cref="ReadBarrier"/>.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>The applier gets only entries that are both committed and flushed here. So the state never holds an entry that
+/// a later leader could replace, or that a crash could take from this log (rule L9).</item>
+/// <item>Any exception in a step means that the replica is broken. It then stops for good, and fails all callers
+/// (decision 0030).</item>
+/// </list>
+/// </remarks>
 internal sealed class ReplicaCore
 {
     private readonly IReplicaLog log;
@@ -36,10 +59,12 @@ internal sealed class ReplicaCore
     private readonly StatusBuilder status;
     private readonly WriteOrigins origins = new();
 
-    /// <param name="options">Settings and bounds.</param>
-    /// <param name="core">Built from the recovered log.</param>
-    /// <param name="log">The same log.</param>
-    /// <param name="opened">What <see cref="Applier.Open"/> found, checked against the log.</param>
+    /// <summary>Builds the parts of a replica around a recovered log and an opened state.</summary>
+    /// <param name="options">The member's id, its timeouts and its limits.</param>
+    /// <param name="core">The consensus core, built from the recovered log.</param>
+    /// <param name="log">The same log that the core uses.</param>
+    /// <param name="opened">What <see cref="Applier.Open"/> has returned. It must have been checked against the
+    /// log.</param>
     public ReplicaCore(ReplicaOptions options, RaftCore core, IReplicaLog log, OpenedState opened = default)
     {
         Core = core;
@@ -100,55 +125,64 @@ internal sealed class ReplicaCore
     }
 
     /// <summary>
-    /// The consensus core, for status and for <see cref="RaftCore.MayVote"/> (E1); its Step belongs to this replica.
+    /// The consensus core, for reading its status and for setting <see cref="RaftCore.MayVote"/> (rule E1). Only this
+    /// replica may step it.
     /// </summary>
     public RaftCore Core { get; }
 
-    /// <summary>Where readers on any thread find this member's read lease.</summary>
+    /// <summary>Publishes this member's read lease to readers on any thread.</summary>
     public LeaseReads Lease { get; }
 
-    /// <summary>Everything up to here is applied here.</summary>
+    /// <summary>The index up to which this replica has applied the log.</summary>
     public long Applied => applyQueue.Applied;
 
     /// <summary>
-    /// S5: at this index the state here was found to differ from that of a strict majority. Nothing is applied or
-    /// served any more until it is replaced. 0: it is not.
+    /// The index at which this replica's state was found to differ from that of a majority, or 0 if it was not. Such a
+    /// replica applies and serves nothing until a snapshot has replaced its state (rule S5).
     /// </summary>
     public long QuarantinedAt => exchange.QuarantinedAt;
 
     /// <inheritdoc cref="StateExchange.StatesDifferAt"/>
     public long StatesDifferAt => exchange.StatesDifferAt;
 
-    /// <summary>Index of the newest durable checkpoint of the state; 0: none.</summary>
+    /// <summary>The index of the newest durable checkpoint of the state, or 0 if there is none.</summary>
     public long CheckpointIndex => checkpoints.Index;
 
-    /// <summary>Index of the checkpoint before it (L9). 0: none.</summary>
+    /// <summary>
+    /// The index of the checkpoint before the newest, or 0 if there is none. The log is kept from there on (rule L9).
+    /// </summary>
     public long PreviousCheckpointIndex => checkpoints.PreviousIndex;
 
     /// <summary>
-    /// The least index of a snapshot that this replica needs from another member (S4); null: none.
-    /// <see cref="ReplicaEffects.SnapshotWanted"/> says when it changed.
+    /// The index that a snapshot from another member must reach at least, or null if this replica needs none (rule S4).
+    /// <see cref="ReplicaEffects.SnapshotWanted"/> says when it has changed.
     /// </summary>
     public long? WantedSnapshot => gate.IsClosed ? null : stateSwitch.Wanted;
 
-    /// <summary>Where the writes come from that this leader has taken.</summary>
+    /// <summary>The number of writes that this member, as the leader, has taken from each member.</summary>
     public IReadOnlyDictionary<MemberId, long> WriteOrigins => origins.Counts;
 
     /// <inheritdoc cref="ReadBarrier.IsAsking"/>
     public bool IsAskingForReads => reads.IsAsking;
 
-    /// <summary>Why this replica failed, or null.</summary>
+    /// <summary>The error that has stopped this replica, or null if it has not failed.</summary>
     public Exception? Failure => effects.Failure;
 
     /// <summary>
-    /// Proposals of this process that are not settled; zero when it may close without leaving an Unknown behind.
+    /// Roughly the number of this process's writes whose fate is still open. At zero, the replica can close without
+    /// telling any caller <c>Unknown</c>.
     /// </summary>
     public long UnsettledProposals => proposer.Unsettled;
 
-    /// <summary>A picture of this replica; the host adds what the connections know.</summary>
+    /// <summary>
+    /// Returns the current status of this replica. The host adds what it knows about the connections.
+    /// </summary>
     public RaftNodeStatus CaptureStatus() => status.Capture(Lease.Published is not null, writeHealth.Capture());
 
-    /// <summary>Takes events in order and returns what to do about them; valid until the next call.</summary>
+    /// <summary>Handles events in order, and then does all that they have made possible.</summary>
+    /// <param name="now">The time of the monotonic clock, in ns.</param>
+    /// <param name="events">What has happened since the last step.</param>
+    /// <returns>What the driver must do. The next call reuses the object.</returns>
     public ReplicaEffects Step(long now, ReadOnlySpan<ReplicaEvent> events)
     {
         effects.Clear();
@@ -172,7 +206,7 @@ internal sealed class ReplicaCore
         return effects;
     }
 
-    /// <summary>One event.</summary>
+    /// <summary>Runs a step with a single event.</summary>
     public ReplicaEffects Step(long now, ReplicaEvent one) => Step(now, new ReadOnlySpan<ReplicaEvent>(in one));
 
     private void Take(long now, ReplicaEvent one)
@@ -209,6 +243,9 @@ internal sealed class ReplicaCore
         }
     }
 
+    /// <summary>
+    /// Handles an event from a peer, the log writer or the applier. A replica that has failed ignores these.
+    /// </summary>
     private void TakeInternal(long now, ReplicaEvent one)
     {
         switch (one)
@@ -284,7 +321,7 @@ internal sealed class ReplicaCore
         }
     }
 
-    /// <summary>Everything that events made possible, once for all of them.</summary>
+    /// <summary>Lets each part act once on all events of this step, and works out when the next step is due.</summary>
     private void Advance(long now)
     {
         detector.Check(now);
@@ -294,7 +331,8 @@ internal sealed class ReplicaCore
         leaderHealth.Check(now);
         writeHealth.Tick(now);
 
-        // Last: it publishes what the messages of this step tell the leader (G4).
+        // This comes last. The messages of this step may tell the leader that we have received entries, and it may then
+        // commit them. So readers must learn of those entries before the messages leave (rule G4).
         Lease.Advance(now);
         effects.LogWork = log.HasWork;
         effects.NextWake = Math.Min(
@@ -303,6 +341,10 @@ internal sealed class ReplicaCore
         );
     }
 
+    /// <summary>
+    /// Handles the end of a flush. A failed flush stops the replica without a retry, because the page cache can no
+    /// longer be trusted (rule L1).
+    /// </summary>
     private void OnLogCompleted(long now, LogBatchCompleted completed)
     {
         Exception? error = completed.Error;
@@ -317,7 +359,8 @@ internal sealed class ReplicaCore
     }
 
     /// <summary>
-    /// The end (L1, L10, decision 0030): nothing more is sent, written, applied or acknowledged. Callers are told.
+    /// Stops this replica for good, and fails all waiting callers. Nothing more is sent, written, applied or
+    /// acknowledged, not even what this step has already prepared (rules L1 and L10, decision 0030).
     /// </summary>
     private void Fail(Exception error)
     {

@@ -4,42 +4,51 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// What one Step asks its driver to do, in any order. Owned by the replica and overwritten by its next Step: take what
-/// you need before it.
-/// Everything in it is permitted now: messages that wait for a flush (L8) and entries that are not durable here (L9)
-/// are held inside.
+/// What one step of a replica asks its driver to do. The next step overwrites it, so the driver must take what it needs
+/// before then.
 /// </summary>
+/// <remarks>
+/// The driver may carry out the parts at once and in any order. The replica itself holds back the messages that wait
+/// for a flush (rule L8), and the entries that are not flushed here (rule L9).
+/// </remarks>
 internal sealed class ReplicaEffects
 {
-    /// <summary>Consensus messages for the control channels, in order per peer.</summary>
+    /// <summary>
+    /// The consensus messages to send on the control channels. Those for one peer must keep their order.
+    /// </summary>
     public List<Message> Control { get; } = [];
 
     /// <summary>
-    /// Proposals and receipts for the forward channels. A message for a peer without a connection is dropped: say
-    /// <see cref="PeerDisconnected"/> once.
+    /// The proposals and receipts to send on the forward channels. The driver drops a message for a peer without a
+    /// connection, and must then report <see cref="PeerDisconnected"/> once.
     /// </summary>
     public List<ForwardMessage> Forward { get; } = [];
 
-    /// <summary>The log has something to write: take a batch, if none is being written.</summary>
+    /// <summary>
+    /// True if the log has something to write. The driver must take a batch from it, unless one is being written.
+    /// </summary>
     public bool LogWork { get; set; }
 
-    /// <summary>Hand these to the applier, in order.</summary>
+    /// <summary>The batches to hand to the applier, in order.</summary>
     public List<ApplyWork> Apply { get; } = [];
 
     /// <summary>
-    /// Not null: hand it to the applier, behind <see cref="Apply"/>, and respond with what <see cref="Applier.Switch"/>
-    /// returns.
+    /// A snapshot to hand to the applier after the batches of <see cref="Apply"/>, or null. The driver must bring back
+    /// what <see cref="Applier.Switch"/> returns, as an event.
     /// </summary>
     public InstallWork? Install { get; set; }
 
-    /// <summary>Collected snapshots that are not installed, and why: dispose of them.</summary>
+    /// <summary>
+    /// The downloaded snapshots that will not be installed, each with the reason. The driver must dispose of them.
+    /// </summary>
     public List<DiscardedSnapshot> Discarded { get; } = [];
 
-    /// <summary><see cref="ReplicaCore.WantedSnapshot"/> changed.</summary>
+    /// <summary>True if <see cref="ReplicaCore.WantedSnapshot"/> has changed in this step.</summary>
     public bool SnapshotWanted { get; set; }
 
     /// <summary>
-    /// Have the applier capture its state between two works, and respond to each with a <see cref="StateCaptured"/>.
+    /// The requests for a snapshot of this replica. The driver must let the applier capture its state between two
+    /// batches, and answer each with a <see cref="StateCaptured"/> event.
     /// </summary>
     public List<CaptureRequested> Captures { get; } = [];
 
@@ -51,27 +60,39 @@ internal sealed class ReplicaEffects
 
     public List<MembershipCompletion> Changes { get; } = [];
 
-    /// <summary>Why members change although less may be lost afterwards (E7); null: they do not. For the log.</summary>
+    /// <summary>
+    /// The reason given for a change of the members that lets the cluster tolerate fewer failures, or null if this step
+    /// made no such change (rule E7). The driver logs it.
+    /// </summary>
     public string? AcceptedRisk { get; set; }
 
-    /// <summary>Absolute time (ns) of the next <see cref="Awake"/> at the latest.</summary>
+    /// <summary>
+    /// The time by which the driver must run another step, if need be with an <see cref="Awake"/> event, in ns.
+    /// </summary>
     public long NextWake { get; set; }
 
-    /// <summary>Role, term, leader or quorum changed: publish a new status.</summary>
+    /// <summary>
+    /// True if the driver should publish a new status, for example because the role, the term, the leader or the quorum
+    /// has changed.
+    /// </summary>
     public bool StatusChanged { get; set; }
 
     /// <summary>
-    /// This leader's own disk or applier hangs while the others go on: it is handing over (E8, N3). For the log.
+    /// True if this leader has started a transfer of leadership because its own disk, applier or state is in trouble
+    /// (rules E8 and N3). The driver logs it.
     /// </summary>
     public bool Unfit { get; set; }
 
     /// <summary>
-    /// Not null from the step on in which this replica failed (L1, decision 0030, L10): it sends, writes and
-    /// acknowledges nothing more.
+    /// The error that has stopped this replica, or null. Once set it stays, and the replica sends, writes and
+    /// acknowledges nothing more (rules L1 and L10, decision 0030).
     /// </summary>
     public Exception? Failure { get; set; }
 
-    /// <summary>What callers hear after a <see cref="Failure"/>. A member that was removed has only stopped.</summary>
+    /// <summary>
+    /// The error that callers get after a <see cref="Failure"/>. It is <c>Stopped</c> for a member that was removed,
+    /// and otherwise <c>Failed</c>.
+    /// </summary>
     public RaftErrorCode FailureCode =>
         Failure is RaftException { Code: RaftErrorCode.Stopped } ? RaftErrorCode.Stopped : RaftErrorCode.Failed;
 
@@ -95,8 +116,10 @@ internal sealed class ReplicaEffects
     }
 }
 
-/// <summary>A collected snapshot that is not needed, or does not fit. For the log: <paramref name="Reason"/>.</summary>
+/// <summary>A downloaded snapshot that is not needed or does not fit, with the reason for a log message.</summary>
 internal readonly record struct DiscardedSnapshot(IStateInstallation Installation, string Reason);
 
-/// <summary>A transfer ended: <paramref name="Error"/> is 0 when another member leads.</summary>
+/// <summary>
+/// Tells a caller how its transfer of leadership has ended. <paramref name="Error"/> is 0 after a success.
+/// </summary>
 internal readonly record struct TransferCompletion(TransferRequest Request, RaftErrorCode Error);

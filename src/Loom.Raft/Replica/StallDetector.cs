@@ -1,20 +1,22 @@
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Since when something that has work to do has got nowhere: the log's flushes (E8), the applier (N3).
+/// Notices that something has work to do and makes no progress. It watches the log's flushes (rule E8), or the applier
+/// (rule N3).
 /// </summary>
-/// <param name="limit">From when on that is too long, ns.</param>
+/// <param name="limit">The time without progress that counts as a stall, in ns.</param>
 internal sealed class StallDetector(long limit)
 {
     private long reached = -1;
     private long since = long.MaxValue;
 
-    /// <summary>When it will have been too long; never while nothing waits.</summary>
+    /// <summary>The time at which the present wait becomes a stall, or long.MaxValue while no work waits.</summary>
     public long Deadline => since == long.MaxValue ? long.MaxValue : since + limit;
 
-    /// <param name="now">The monotonic clock.</param>
-    /// <param name="wanted">What was asked for.</param>
-    /// <param name="done">What is done of it.</param>
+    /// <summary>Restarts the timer if there was progress, and stops it if all work is done.</summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="wanted">The position that the work must reach, such as an index.</param>
+    /// <param name="done">The position that it has reached.</param>
     public void Tick(long now, long wanted, long done)
     {
         if (done >= wanted)

@@ -4,40 +4,48 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// S5: tells the other members what this replica's rolling hash was at every multiple of an interval, and compares
-/// theirs. A report that is lost is not repeated:
-/// the hash is rolling, so the next one shows the same.
+/// Sends this replica's rolling hash to the other members at fixed indexes, and compares theirs with it, to find a
+/// replica whose state is wrong (rule S5).
 /// </summary>
-/// <param name="self">This member.</param>
-/// <param name="control">Where messages for other members go.</param>
+/// <remarks>
+/// A lost report is not sent again. The hash covers all earlier entries, so the next report shows the same difference.
+/// </remarks>
+/// <param name="self">This member's id.</param>
+/// <param name="control">The list to which messages for other members are added.</param>
 internal sealed class StateExchange(MemberId self, List<Message> control)
 {
     private readonly Divergence divergence = new(self);
-    private bool news;
+    private bool hasNewReports;
 
     /// <summary>
-    /// At this index the state here was found to differ from that of a strict majority; 0: it does not.
+    /// The index at which this replica's state was found to differ from that of a strict majority, or 0 if it was not.
     /// </summary>
     public long QuarantinedAt { get; private set; }
 
-    /// <summary>The state here is wrong: nothing is applied, served or given away until it is replaced.</summary>
+    /// <summary>
+    /// True if this replica's state is wrong. Nothing is then applied, served or given to others until a snapshot
+    /// replaces it.
+    /// </summary>
     public bool IsQuarantined => QuarantinedAt > 0;
 
     /// <summary>
-    /// At this index the members' states differ and no strict majority agrees; 0: no such thing was seen.
+    /// The index at which the members' states differ without a strict majority for any of them, or 0 if there is no
+    /// such dispute.
     /// </summary>
     public long StatesDifferAt { get; private set; }
 
-    /// <summary>When to look again at the latest.</summary>
+    /// <summary>The time at which <see cref="Compare"/> must be called at the latest, in ns.</summary>
     public long NextTick => divergence.Deadline;
 
-    /// <summary>Hashes that this replica's applier passed.</summary>
+    /// <summary>
+    /// Records the hashes that this replica's applier has reached, and sends them to all other members.
+    /// </summary>
     public void Applied(long now, long term, Configuration configuration, IReadOnlyList<StateMark> marks)
     {
         foreach (StateMark mark in marks)
         {
             divergence.Add(now, self, mark.Index, mark.Hash);
-            news = true;
+            hasNewReports = true;
             foreach (Member member in configuration.Members)
             {
                 if (member.Id != self)
@@ -48,34 +56,33 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         }
     }
 
-    /// <summary>Another member's.</summary>
+    /// <summary>Records the hash that another member has reported.</summary>
     public void Received(long now, StateReport report)
     {
         divergence.Add(now, report.From, report.Index, report.Hash);
-        news = true;
+        hasNewReports = true;
     }
 
-    /// <summary>Checks what was reported since the last time. True: one of the two numbers changed.</summary>
+    /// <summary>
+    /// Evaluates the reports, and returns whether <see cref="QuarantinedAt"/> or <see cref="StatesDifferAt"/> has
+    /// changed.
+    /// </summary>
     public bool Compare(long now, Configuration configuration)
     {
-        if (!news && now < divergence.Deadline)
+        if (!hasNewReports && now < divergence.Deadline)
         {
             return false;
         }
 
-        news = false;
-        (long wrong, long differ) = (QuarantinedAt, StatesDifferAt);
-        Note(
-            divergence.Validate(
-                now,
-                [
-                    .. configuration
-                        .Members.Where(m => m.Role == MemberRole.Voter || m.Role.IsStandby())
-                        .Select(m => m.Id),
-                ]
-            )
-        );
-        return (wrong, differ) != (QuarantinedAt, StatesDifferAt);
+        hasNewReports = false;
+        long quarantinedBefore = QuarantinedAt;
+        long differedBefore = StatesDifferAt;
+        IReadOnlyList<MemberId> members =
+        [
+            .. configuration.Members.Where(m => m.Role == MemberRole.Voter || m.Role.IsStandby()).Select(m => m.Id),
+        ];
+        Note(divergence.Validate(now, members));
+        return QuarantinedAt != quarantinedBefore || StatesDifferAt != differedBefore;
     }
 
     private void Note(DivergenceVerdict verdict)
@@ -92,12 +99,14 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
 
         if (divergence.AgreedAt > StatesDifferAt)
         {
-            // A member was only slow, or has been replaced since.
+            // A majority agrees at a later index. So a member was only slow to report, or has been replaced since.
             StatesDifferAt = 0;
         }
     }
 
-    /// <summary>This replica's state was replaced.</summary>
+    /// <summary>
+    /// Drops all reports and ends the quarantine, because a snapshot has replaced this replica's state.
+    /// </summary>
     public void Forget()
     {
         divergence.Forget();
@@ -108,5 +117,5 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         new(self, to, term) { Index = mark.Index, Hash = mark.Hash };
 }
 
-/// <summary>The rolling hash at an index (S5).</summary>
+/// <summary>The rolling hash that a replica had after it applied the entry at an index (rule S5).</summary>
 internal readonly record struct StateMark(long Index, UInt128 Hash);

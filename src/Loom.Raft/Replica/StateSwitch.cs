@@ -2,16 +2,20 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Sessions;
+using Loom.Raft.Snapshots;
 
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// A collected snapshot on its way into this replica (S3): first its place in the log, flushed; then, behind the works
-/// that are out, the applier switches to it. One at a time.
-/// From its place in the log on nothing is handed to the applier (the log begins after what it holds), and whatever
-/// happens the installation is not thrown away:
-/// a process that ends between the flush and the switch finds it at its next start and finishes it.
+/// Installs a downloaded snapshot in this replica, in an order that survives a crash at any point (rule S3).
 /// </summary>
+/// <remarks>
+/// <para>First the log records that it now starts at the snapshot, and flushes that record. Then the applier finishes
+/// the batches that it has, and switches to the new state. Only one snapshot is installed at a time.</para>
+/// <para>Once the log has that record, the applier gets no entries until the switch, because the log starts after its
+/// state. The snapshot is then never discarded: a process that ends between the flush and the switch finds it at its
+/// next start, and finishes the switch.</para>
+/// </remarks>
 internal sealed class StateSwitch(
     ReplicaOptions options,
     ConsensusDriver consensus,
@@ -21,17 +25,28 @@ internal sealed class StateSwitch(
     ReplicaEffects effects
 )
 {
+    /// <summary>The snapshot that the log has recorded and the applier has not switched to yet, or null.</summary>
     private SnapshotCollected? placed;
+
+    /// <summary>The log write that contains the record of that snapshot.</summary>
     private long sequence;
+
+    /// <summary>
+    /// The inquiry that the applier got with the snapshot, or null while the applier does not have the snapshot.
+    /// </summary>
     private SessionInquiry? asked;
 
-    /// <summary>A snapshot has its place in the log, and the applier has not switched to it yet.</summary>
+    /// <summary>True if the log has recorded a snapshot, and the applier has not switched to it yet.</summary>
     public bool IsUnderWay => placed is not null;
 
-    /// <summary>The least index of a snapshot that this replica needs, as it was told last; null: none.</summary>
+    /// <summary>
+    /// The index that a snapshot must reach at least, as the driver was last told, or null if this replica needs none.
+    /// </summary>
     public long? Wanted { get; private set; }
 
-    /// <summary>Tells the driver when another snapshot is needed, or none any more.</summary>
+    /// <summary>Updates <see cref="Wanted"/>, and tells the driver if it has changed.</summary>
+    /// <param name="isUseless">True if the present state cannot take the next entry, so that only a snapshot
+    /// helps.</param>
     public void NoticeWanted(bool isUseless)
     {
         long? needed = Needed(isUseless);
@@ -43,7 +58,7 @@ internal sealed class StateSwitch(
         }
     }
 
-    /// <summary>A snapshot is here: gives it its place in the log, or discards it.</summary>
+    /// <summary>Records a downloaded snapshot in the log, or discards it if it is not needed or does not fit.</summary>
     public void OnCollected(long now, SnapshotCollected collected)
     {
         if (Validate(collected) is not { } install)
@@ -62,8 +77,8 @@ internal sealed class StateSwitch(
     }
 
     /// <summary>
-    /// Hands it to the applier once the base record is flushed: before that a crash would bring the old log back,
-    /// without the state that belongs to it.
+    /// Hands the snapshot to the applier once the log's record of it is flushed. Before that, a crash would bring the
+    /// old log back, without the state that belongs to it.
     /// </summary>
     public void Advance(Proposer proposer)
     {
@@ -76,7 +91,9 @@ internal sealed class StateSwitch(
         effects.Install = new InstallWork(placed.Manifest, placed.Installation, asked);
     }
 
-    /// <summary>The applier switched. Returns what it was asked.</summary>
+    /// <summary>
+    /// Notes that the applier has switched to the snapshot, and returns the inquiry that the applier has answered.
+    /// </summary>
     public SessionInquiry Done()
     {
         SessionInquiry inquiry = asked
@@ -86,10 +103,12 @@ internal sealed class StateSwitch(
         return inquiry;
     }
 
-    /// <summary>
-    /// The leader says so, or the state here ends before the log begins (it was damaged, and given up), or it is wrong
-    /// (S5), or the next entry needs data that it has lost (S9).
-    /// </summary>
+    /// <summary>Returns the index that a snapshot must reach, or null if none is needed.</summary>
+    /// <remarks>
+    /// One is needed if the leader says so, or if the state ends before the log starts, because a damaged state was
+    /// given up. One is also needed if the state is wrong (rule S5), or the next entry needs data that the state has
+    /// lost (rule S9).
+    /// </remarks>
     private long? Needed(bool isUseless)
     {
         if (IsUnderWay)
@@ -97,15 +116,24 @@ internal sealed class StateSwitch(
             return null;
         }
 
-        long neededHere =
-            applyQueue.HandedOver < log.BaseIndex ? log.BaseIndex
-            : isUseless ? applyQueue.HandedOver + 1
-            : 0;
+        long neededHere = 0;
+        if (applyQueue.HandedOver < log.BaseIndex)
+        {
+            neededHere = log.BaseIndex;
+        }
+        else if (isUseless)
+        {
+            neededHere = applyQueue.HandedOver + 1;
+        }
+
         long needed = Math.Max(consensus.SnapshotNeeded, neededHere);
         return needed == 0 ? null : needed;
     }
 
-    /// <summary>What to step the core with; null: it was discarded, or its place is in the log already.</summary>
+    /// <summary>
+    /// Checks a downloaded snapshot, and returns the event with which the core records it in the log. Returns null if
+    /// the snapshot was discarded, or the log already starts at it.
+    /// </summary>
     private InstallSnapshot? Validate(SnapshotCollected collected)
     {
         StatePosition at = collected.Manifest.At;
@@ -121,16 +149,7 @@ internal sealed class StateSwitch(
             return null;
         }
 
-        string? refusal =
-            gate.IsClosed ? "this member is closing"
-            : IsUnderWay ? "another one is being installed"
-            : collected.Manifest.ClusterId != options.ClusterId ? $"it is of cluster {collected.Manifest.ClusterId:x}"
-            : Wanted is not { } least ? "none is needed any more"
-            : at.Index < least ? $"it ends at entry {at.Index}, and only one from entry {least} on helps"
-            : at.Index <= applyQueue.HandedOver
-                ? $"it ends at entry {at.Index}, and entry {applyQueue.HandedOver} is applied here"
-            : null;
-        if (refusal is not null)
+        if (RefusalOf(collected.Manifest) is { } refusal)
         {
             Discard(collected, refusal);
             return null;
@@ -152,9 +171,47 @@ internal sealed class StateSwitch(
         );
     }
 
+    /// <summary>Returns why a snapshot cannot be installed now, or null if it can.</summary>
+    private string? RefusalOf(SnapshotManifest manifest)
+    {
+        if (gate.IsClosed)
+        {
+            return "this member is closing";
+        }
+
+        if (IsUnderWay)
+        {
+            return "another one is being installed";
+        }
+
+        if (manifest.ClusterId != options.ClusterId)
+        {
+            return $"it is of cluster {manifest.ClusterId:x}";
+        }
+
+        if (Wanted is not { } minIndex)
+        {
+            return "none is needed any more";
+        }
+
+        long index = manifest.At.Index;
+        if (index < minIndex)
+        {
+            return $"it ends at entry {index}, and only one from entry {minIndex} on helps";
+        }
+
+        if (index <= applyQueue.HandedOver)
+        {
+            return $"it ends at entry {index}, and entry {applyQueue.HandedOver} is applied here";
+        }
+
+        return null;
+    }
+
     /// <summary>
-    /// E16. A snapshot replaces the whole log, so no conflict of entries would show that the cluster has lost what was
-    /// committed here. The snapshot knows the term of each of its entries, and that must be the term which this log has.
+    /// Throws if the snapshot shows that the cluster has lost entries that were committed here (rule E16). A snapshot
+    /// replaces the whole log, so no conflict of entries would show that. But the snapshot knows the term of each of
+    /// its entries, and that must be the term which this log has.
     /// </summary>
     private void RequireSameHistory(Lineage snapshot)
     {
@@ -165,7 +222,7 @@ internal sealed class StateSwitch(
         }
     }
 
-    /// <summary>Its place is in the log, not flushed yet.</summary>
+    /// <summary>Notes that the log has a record of the snapshot, which may not be flushed yet.</summary>
     private void Placed(SnapshotCollected collected)
     {
         placed = collected;

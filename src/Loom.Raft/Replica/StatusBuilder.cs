@@ -4,7 +4,7 @@ using Loom.Raft.Proposals;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>Puts the parts of a replica's status together.</summary>
+/// <summary>Builds a replica's <see cref="RaftNodeStatus"/> from the current state of its parts.</summary>
 internal sealed class StatusBuilder(
     ReplicaOptions options,
     RaftCore core,
@@ -18,10 +18,13 @@ internal sealed class StatusBuilder(
 {
     private readonly List<PeerView> peers = [];
 
-    /// <summary>Why the log waits for space, or null (S6).</summary>
+    /// <summary>The reason why the log waits for disk space, or null if it does not (rule S6).</summary>
     public string? LogPause { get; set; }
 
-    /// <summary>Why the applier waits for space, or null (S6).</summary>
+    /// <summary>
+    /// The applier's last report on whether it waits for disk space or for lost data. Its reason is null if the applier
+    /// does not wait (rules S6 and S9).
+    /// </summary>
     public ApplyPaused ApplyPause { get; set; } = new(null);
 
     public RaftNodeStatus Capture(bool holdsReadLease, WriteStall? wait)
@@ -40,10 +43,7 @@ internal sealed class StatusBuilder(
         {
             ClusterId = options.ClusterId,
             MemberId = options.Id,
-            Role =
-                effects.Failure is not null ? ReplicaRole.Failed
-                : gate.IsStopped && core.Role != RaftRole.Leader ? ReplicaRole.Stopped
-                : RoleHere(),
+            Role = ReportedRole(),
             Term = core.Term,
             Leader = core.Leader,
             LastIndex = log.LastIndex,
@@ -76,6 +76,7 @@ internal sealed class StatusBuilder(
         };
     }
 
+    /// <summary>Returns the feature level of the newest committed configuration.</summary>
     private int CommittedLevel()
     {
         IReadOnlyList<ConfigurationAt> all = core.Configurations;
@@ -91,7 +92,9 @@ internal sealed class StatusBuilder(
     private bool IsVoter(MemberId id) => core.Configuration.Find(id)?.Role == MemberRole.Voter;
 
     /// <summary>
-    /// A member reports its connections by position in the configuration, so it must have that configuration.
+    /// Returns the pairs of other voters that have no connection with each other, as they have told this leader. A
+    /// member reports its connections by position in the configuration, so its report counts only once it has that
+    /// configuration.
     /// </summary>
     private CutLink[] CutLinks()
     {
@@ -118,6 +121,16 @@ internal sealed class StatusBuilder(
         return cuts.Count == 0 ? [] : [.. cuts.Distinct()];
     }
 
+    private ReplicaRole ReportedRole()
+    {
+        if (effects.Failure is not null)
+        {
+            return ReplicaRole.Failed;
+        }
+
+        return gate.IsStopped && core.Role != RaftRole.Leader ? ReplicaRole.Stopped : RoleHere();
+    }
+
     private ReplicaRole RoleHere() =>
         core.Role switch
         {
@@ -127,7 +140,7 @@ internal sealed class StatusBuilder(
             {
                 MemberRole.Standby or MemberRole.Suspended => ReplicaRole.Standby,
                 MemberRole.Voter => ReplicaRole.Follower,
-                // A newcomer is a learner that the leader has not taken in yet (E1).
+                // A newcomer that the leader has not admitted yet also counts as a learner (rule E1).
                 _ => ReplicaRole.Learner,
             },
         };

@@ -4,8 +4,8 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Runs hand-overs of leadership (E6): picks a target where none is named, and tells the callers how it ended. At most
-/// one is under way; who asks meanwhile joins it.
+/// Starts transfers of leadership, chooses the target if none is named, and tells the callers how each has ended (rule
+/// E6). Only one transfer runs at a time, and a caller that asks meanwhile waits for that one.
 /// </summary>
 internal sealed class Transfers(
     ReplicaOptions options,
@@ -17,10 +17,13 @@ internal sealed class Transfers(
     private readonly List<TransferRequest> running = [];
     private readonly List<PeerView> peers = [];
 
-    /// <summary>Earliest deadline of a caller.</summary>
+    /// <summary>The earliest deadline of a waiting caller, in ns, or long.MaxValue if none waits.</summary>
     public long NextDeadline { get; private set; } = long.MaxValue;
 
-    /// <summary>A caller asks for one.</summary>
+    /// <summary>
+    /// Starts a transfer for a caller. The caller is completed at once if this member does not lead, is the target
+    /// itself, or has no such voter.
+    /// </summary>
     public void Begin(long now, TransferRequest request)
     {
         if (effects.Failure is not null)
@@ -56,7 +59,10 @@ internal sealed class Transfers(
         }
     }
 
-    /// <summary>This leader should not go on leading. False: no other member can.</summary>
+    /// <summary>
+    /// Starts a transfer to the best voter, because this leader is unfit. Returns false if no other voter could take
+    /// over.
+    /// </summary>
     public bool TryHandOver(long now)
     {
         MemberId target = Best(now);
@@ -70,7 +76,8 @@ internal sealed class Transfers(
     }
 
     /// <summary>
-    /// After every step: done when another member leads, over when the core gave up, or at the deadline.
+    /// Completes the callers whose transfer has ended. It has succeeded once another member leads, and has failed if
+    /// the core has given up or the deadline has passed. Call it after every step.
     /// </summary>
     public void Check(long now)
     {
@@ -105,7 +112,8 @@ internal sealed class Transfers(
     }
 
     /// <summary>
-    /// The voter that was heard lately and holds most of the log; of equals the nearest. None: there is none.
+    /// Returns the recently heard voter that has the most of the log, or None if there is none. Among equals it chooses
+    /// the nearest.
     /// </summary>
     private MemberId Best(long now)
     {

@@ -4,19 +4,25 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Finds out which voters can write, before the leader changes them or the goal for a caller (E12). A member that was
-/// well a moment ago may be dead by now. And in a quiet cluster a member whose disk hangs responds to heartbeats and
-/// lacks nothing. So the leader appends an empty entry, and each voter of before and after must flush it or turn out to
-/// be missing.
+/// Finds out which voters can really write, before the leader changes the voters or the placement goal for a caller
+/// (rule E12).
 /// </summary>
+/// <remarks>
+/// A member that was well a moment ago may be dead by now. And in a quiet cluster, a member whose disk hangs still
+/// responds to heartbeats and lacks no entry. So the leader appends an empty entry, and each old and new voter must
+/// flush that entry or turn out to be missing.
+/// </remarks>
 internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, ConsensusDriver consensus, IReplicaLog log)
 {
     private readonly List<PeerView> peers = [];
     private (long Term, long At, long Index) probe = (-1, 0, 0);
 
-    /// <summary>Whether the leader can decide now. False for a few election timeouts at most: ask again.</summary>
-    /// <param name="now">The time.</param>
-    /// <param name="askedAt">When this leader was first asked for the change.</param>
+    /// <summary>
+    /// Starts a probe if the change needs one, and returns whether its result is known, so that the leader can decide.
+    /// Call it again after false, which lasts a few election timeouts at most.
+    /// </summary>
+    /// <param name="now">The current time, in ns.</param>
+    /// <param name="askedAt">The time at which this leader was first asked for the change.</param>
     /// <param name="current">The configuration in force.</param>
     /// <param name="wanted">The configuration after the change.</param>
     public bool IsKnown(long now, long askedAt, Configuration current, Configuration wanted)

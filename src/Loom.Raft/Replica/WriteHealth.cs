@@ -4,11 +4,11 @@ using Loom.Raft.Proposals;
 
 namespace Loom.Raft.Replica;
 
-/// <summary>
-/// Tells whether a write through this member would complete (N7). Heartbeats cannot tell that: they are small and need
-/// no disk, so they pass a link that drops large packets, and a member whose disk hangs responds to them. This class
-/// watches the member's real flushes and real writes instead.
-/// </summary>
+/// <summary>Tells whether a write through this member would complete, for the member's readiness (rule N7).</summary>
+/// <remarks>
+/// Heartbeats cannot tell that, because they are small and need no disk. They pass a link that drops large packets, and
+/// a member whose disk hangs responds to them. So this class watches the member's real flushes and real writes.
+/// </remarks>
 internal sealed class WriteHealth(ReplicaOptions options, RaftCore core, IReplicaLog log, Proposer proposer)
 {
     private readonly ProgressTimer flushes = new(options.ElectionTimeout, 20 * options.ElectionTimeout);
@@ -17,7 +17,7 @@ internal sealed class WriteHealth(ReplicaOptions options, RaftCore core, IReplic
     private readonly ProgressTimer writes = new(2 * options.ElectionTimeout, 20 * options.ElectionTimeout);
     private StallCause lastCause = StallCause.Quorum;
 
-    /// <summary>Call it after each step of the replica.</summary>
+    /// <summary>Updates the timers of the flushes and the writes. Call it after each step of the replica.</summary>
     public void Tick(long now)
     {
         flushes.Tick(now, log.DurableSequence < log.WriteSequence, log.DurableSequence);
@@ -37,6 +37,7 @@ internal sealed class WriteHealth(ReplicaOptions options, RaftCore core, IReplic
         return write is null || flush?.OverdueAt <= write.OverdueAt ? flush : write;
     }
 
+    /// <summary>Returns the stage at which a write is stuck.</summary>
     private StallCause CauseOf(Pending write)
     {
         if (core.Leader.IsNone || write.State == PendingState.Backoff)
@@ -44,10 +45,21 @@ internal sealed class WriteHealth(ReplicaOptions options, RaftCore core, IReplic
             return StallCause.Quorum;
         }
 
-        return write.State != PendingState.Appended ? StallCause.LinkToLeader
-            : write.Index > log.LastIndex ? StallCause.LinkFromLeader
-            : write.Index > log.DurableIndex ? StallCause.Disk
-            : write.Index > core.Commit ? StallCause.Quorum
-            : StallCause.Apply;
+        if (write.State != PendingState.Appended)
+        {
+            return StallCause.LinkToLeader;
+        }
+
+        if (write.Index > log.LastIndex)
+        {
+            return StallCause.LinkFromLeader;
+        }
+
+        if (write.Index > log.DurableIndex)
+        {
+            return StallCause.Disk;
+        }
+
+        return write.Index > core.Commit ? StallCause.Quorum : StallCause.Apply;
     }
 }

@@ -1,6 +1,8 @@
 namespace Loom.Raft.Replica;
 
-/// <summary>How many writes the callers of each member have sent to this leader, since its process began.</summary>
+/// <summary>
+/// Counts the writes that each member has sent to this one as its leader, since this process started.
+/// </summary>
 internal sealed class WriteOrigins
 {
     private readonly Dictionary<MemberId, long> counts = [];

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Rpc;
 
 /// <summary>
-/// Tells the other members that this one holds acknowledged writes which the cluster has lost (E16). Only this member can
-/// see that, and it is about to end. Without the notice, the others would take it for a member that is merely down, and
-/// an operator would replace the last copy.
+/// Tells the other members that this one holds acknowledged writes which the cluster has lost (rule E16). Only this
+/// member can see that, and it is about to stop. Without the notice, the others would take it for a member that is
+/// merely down, and an operator would replace the last copy of those writes.
 /// </summary>
 internal static class LostWritesNotice
 {
@@ -13,7 +13,10 @@ internal static class LostWritesNotice
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Blocks for three seconds at most. If no member gets the notice, only this member's own log tells of the loss.</summary>
+    /// <summary>
+    /// Sends the notice to all members, and blocks for three seconds at most. If no member gets it, only this member's
+    /// own log output reports the loss.
+    /// </summary>
     public static void Send(MemberRpc rpc, MemberId self)
     {
         byte[] request = new byte[sizeof(ulong)];

@@ -17,11 +17,15 @@ internal sealed class MemberRpc(
     Func<MemberId, RpcRequest, CancellationToken, Task<RpcResponse>> askPeer
 )
 {
-    /// <summary>This member serves the topic until the result is disposed of.</summary>
-    /// <param name="topic">1 to 64 ASCII characters.</param>
-    /// <param name="response">Gets the request and returns at most 72 MiB. It runs on the thread pool, at most 32 times at
-    /// once. Its token fires when the caller's time is over. The caller gets the message of an exception.</param>
-    /// <param name="isForObservers">An observer that has this topic too may call it. Its call blocks its thread.</param>
+    /// <summary>
+    /// Registers a handler for a topic. This member serves the topic until the returned object is disposed of.
+    /// </summary>
+    /// <param name="topic">The name of the topic, 1 to 64 ASCII characters.</param>
+    /// <param name="response">The handler, which gets the request and returns at most 72 MiB. It runs on the thread
+    /// pool, at most 32 times at once. Its token is cancelled when the caller's timeout expires. If it throws, the
+    /// caller gets the exception's message.</param>
+    /// <param name="isForObservers">True if observers that have this topic too may call it. Such a call blocks the
+    /// observer's thread.</param>
     /// <exception cref="InvalidOperationException">The topic has a handler already.</exception>
     public IDisposable Handle(
         string topic,
@@ -35,13 +39,13 @@ internal sealed class MemberRpc(
     }
 
     /// <summary>
-    /// Asks one member, which may be this one. If the member is unknown, down, old, busy or slow,
-    /// <see cref="MemberResponse.Problem"/> says so.
+    /// Sends a request to one member, which may be this one. If that member is unknown, down, too old, busy or slow,
+    /// the call does not throw, and <see cref="MemberResponse.Problem"/> says so.
     /// </summary>
-    /// <param name="member">Its id.</param>
-    /// <param name="topic">As given to <see cref="Handle"/>.</param>
-    /// <param name="request">At most 4 MiB. It is copied.</param>
-    /// <param name="timeout">More than zero. More than 15 seconds count as 15.</param>
+    /// <param name="member">The id of the member to ask.</param>
+    /// <param name="topic">The topic under which the handler was registered with <see cref="Handle"/>.</param>
+    /// <param name="request">The request, at most 4 MiB. It is copied.</param>
+    /// <param name="timeout">How long to wait. It must be more than zero, and is capped at 15 seconds.</param>
     /// <param name="cancellationToken">Stops the waiting, with <see cref="OperationCanceledException"/>.</param>
     public Task<MemberResponse> CallAsync(
         MemberId member,
@@ -57,10 +61,14 @@ internal sealed class MemberRpc(
         return CallAsync(whom, self, asked, cancellationToken);
     }
 
-    /// <summary>Asks all members at once, this one too. The responses are in the order of the configuration.</summary>
-    /// <param name="topic">As given to <see cref="Handle"/>.</param>
-    /// <param name="request">At most 4 MiB. It is copied.</param>
-    /// <param name="timeout">For all together, more than zero. More than 15 seconds count as 15.</param>
+    /// <summary>
+    /// Sends a request to all members at once, including this one. Returns their responses in the order of the
+    /// configuration.
+    /// </summary>
+    /// <param name="topic">The topic under which the handler was registered with <see cref="Handle"/>.</param>
+    /// <param name="request">The request, at most 4 MiB. It is copied.</param>
+    /// <param name="timeout">How long to wait for all members together. It must be more than zero, and is capped at 15
+    /// seconds.</param>
     /// <param name="cancellationToken">Stops the waiting, with <see cref="OperationCanceledException"/>.</param>
     public async Task<IReadOnlyList<MemberResponse>> CallAllAsync(
         string topic,

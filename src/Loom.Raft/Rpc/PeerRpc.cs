@@ -4,19 +4,30 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Rpc;
 
 /// <summary>
-/// Carries this member's requests to its peers, on connections of their own (N2), so that none delays consensus. Each
-/// line is a thread, and ends when it has had no request for a while. A member that is never asked has none.
+/// Sends this member's RPC requests to its peers. They use connections of their own, so that no request delays
+/// consensus (rule N2).
 /// </summary>
-/// <param name="transport">The present one: a member that joins again makes another.</param>
+/// <remarks>
+/// A <i>line</i> is one connection with its own thread, and carries one request at a time. Lines are started on demand,
+/// and end after they have been idle for a while. So a peer that is never asked costs no thread.
+/// </remarks>
+/// <param name="transport">Returns the current transport. A member that rejoins its cluster creates a new one.</param>
 internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
 {
-    /// <summary>Lines to one peer.</summary>
+    /// <summary>
+    /// The maximum number of connections to one peer, and thus of requests that it serves for this member at once.
+    /// </summary>
     public const int MaxLines = 4;
 
-    /// <summary>Requests to one peer that wait for a line. A further one is refused.</summary>
+    /// <summary>
+    /// The maximum number of requests to one peer that wait for a connection. A further request is refused.
+    /// </summary>
     public const int MaxWaiting = 64;
 
-    /// <summary>Less than <see cref="ChannelSettings.BulkSilenceLimit"/>, after which the peer hangs up.</summary>
+    /// <summary>
+    /// How long an unused connection stays open. It is less than <see cref="ChannelSettings.BulkSilenceLimit"/>, after
+    /// which the peer closes the connection.
+    /// </summary>
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(10);
 
     private static readonly RpcResponse Closed = RpcResponse.None("was not asked: the asking member has stopped");
@@ -25,10 +36,13 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
     private readonly object gate = new();
     private readonly CancellationTokenSource closing = new();
 
-    /// <summary>Ends with the token at the latest.</summary>
+    /// <summary>
+    /// Sends a request to a peer, and returns its response or the reason why there is none. If the token is cancelled,
+    /// it returns <see cref="RpcResponse.Late"/> and does not throw.
+    /// </summary>
     public async Task<RpcResponse> CallAsync(MemberId peer, RpcRequest request, CancellationToken cancellationToken)
     {
-        // No waiting for a member that is known to be gone.
+        // Do not wait for a member that is known to be disconnected.
         if (!closing.IsCancellationRequested && !transport().IsUp(peer, ChannelKind.Control))
         {
             string problem = transport().ProblemOf(peer);
@@ -57,7 +71,9 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         }
     }
 
-    /// <summary>Responds to all who wait, and ends the lines. More than once is fine.</summary>
+    /// <summary>
+    /// Completes all waiting calls with a problem, and ends the connections. It may be called more than once.
+    /// </summary>
     public void Dispose()
     {
         closing.Cancel();
@@ -67,7 +83,10 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         }
     }
 
-    /// <summary>Null: a line will take it.</summary>
+    /// <summary>
+    /// Queues a request, and starts another connection if one is needed and allowed. Returns a refusal, or null if the
+    /// request was queued.
+    /// </summary>
     private RpcResponse? Enqueue(MemberId peer, Waiting waiting)
     {
         lock (gate)
@@ -104,7 +123,7 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         {
             RpcResponse reply = line.Call(next.RpcRequest, next.End);
 
-            // Before the caller goes on, so that its next request finds this line.
+            // Count the line as idle before the caller continues, so that its next request reuses this line.
             lock (gate)
             {
                 lines.Idle++;
@@ -114,7 +133,10 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         }
     }
 
-    /// <summary>Null: the line ends.</summary>
+    /// <summary>
+    /// Waits for the next request to this peer. Returns null if the calling thread must end, because it was idle for
+    /// too long or the member is closing.
+    /// </summary>
     private Waiting? Take(MemberId peer, Lines lines)
     {
         long until = MonotonicClock.Nanoseconds + (IdleLimit.Ticks * 100);
@@ -141,6 +163,9 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         }
     }
 
+    /// <summary>
+    /// The queue of requests to one peer, the number of threads that serve it, and how many of them are idle.
+    /// </summary>
     private sealed class Lines
     {
         public List<Waiting> Waiting { get; } = [];

@@ -4,19 +4,25 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Rpc;
 
-/// <summary>One connection to one peer, made when it is needed, for one request at a time. It blocks its thread.</summary>
+/// <summary>
+/// One RPC connection to one peer, which is opened on first use. It carries one request at a time, and blocks the
+/// calling thread.
+/// </summary>
 internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDisposable
 {
     private BulkConnection? connection;
 
-    /// <summary>Never throws. The token ends the connection: its late reply must not be taken for the next one.</summary>
+    /// <summary>
+    /// Sends a request, and returns the response or the reason why there is none. It never throws. Cancelling the token
+    /// closes the connection, so that a late response cannot be mistaken for that of the next request.
+    /// </summary>
     public RpcResponse Call(RpcRequest request, CancellationToken cancellationToken)
     {
         using CancellationTokenRegistration hangUp = cancellationToken.Register(dialler.HangUp);
         bool wasKept = connection is not null;
         RpcResponse reply = TryOnce(request, cancellationToken);
 
-        // The peer may have restarted since the last request.
+        // Retry once if a reused connection has failed, because the peer may have restarted since the last request.
         return connection is null && wasKept ? TryOnce(request, cancellationToken) : reply;
     }
 

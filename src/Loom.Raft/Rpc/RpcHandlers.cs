@@ -10,12 +10,14 @@ using RpcHandler = System.Func<
 namespace Loom.Raft.Rpc;
 
 /// <summary>
-/// What this member serves, by topic. Handlers run on the thread pool, and none of their faults reaches the replica.
+/// The RPC handlers of this member, by topic. They run on the thread pool, and an exception in a handler never affects
+/// the replica.
 /// </summary>
 internal sealed class RpcHandlers
 {
     /// <summary>
-    /// For each topic, so that one that hangs leaves the others alone. A further request is refused.
+    /// The maximum number of requests of one topic that run at once. A further request is refused. The limit is for
+    /// each topic, so that a handler that hangs does not block the others.
     /// </summary>
     public const int MaxRunning = 32;
 
@@ -35,7 +37,10 @@ internal sealed class RpcHandlers
         }
     }
 
-    /// <summary>Never throws, and ends with the request's timeout, whatever the handler does.</summary>
+    /// <summary>
+    /// Runs the handler of a request, and returns its response or the reason why there is none. It never throws, and
+    /// returns at the request's timeout even if the handler is still running.
+    /// </summary>
     public async Task<RpcResponse> ReplyAsync(RpcRequest request, CancellationToken cancellationToken)
     {
         if (Find(request.Topic) is not { } topic)
@@ -63,7 +68,10 @@ internal sealed class RpcHandlers
         while (TryServe(connection, isObserver: false)) { }
     }
 
-    /// <summary>Serves one request. Beyond <see cref="MaxRunning"/> observers at once, it hangs up instead.</summary>
+    /// <summary>
+    /// Serves one request of an observer. If <see cref="MaxRunning"/> observers are already being served, it returns
+    /// without a response.
+    /// </summary>
     public void ServeObserver(BulkConnection connection)
     {
         try

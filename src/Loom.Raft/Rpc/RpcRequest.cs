@@ -2,9 +2,9 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Rpc;
 
-/// <summary>A request between members. On the wire: topic | timeout in ms u32 | bytes.</summary>
-/// <param name="Topic">Chooses the handler.</param>
-/// <param name="Bytes">The handler's own format.</param>
+/// <summary>A request from one member to another. On the wire it is: topic | timeout in ms u32 | bytes.</summary>
+/// <param name="Topic">The name that selects the handler.</param>
+/// <param name="Bytes">The content, in the handler's own format.</param>
 /// <param name="Timeout">How long the caller waits.</param>
 internal sealed record RpcRequest(string Topic, ReadOnlyMemory<byte> Bytes, TimeSpan Timeout)
 {
@@ -12,7 +12,10 @@ internal sealed record RpcRequest(string Topic, ReadOnlyMemory<byte> Bytes, Time
     public const int MaxBytes = 4 << 20;
     public const int MaxWireBytes = MaxBytes + MaxTopic + 12;
 
-    /// <summary>Less than <see cref="ChannelSettings.BulkSilenceLimit"/>, which would end the connection first.</summary>
+    /// <summary>
+    /// The longest timeout of a request. It is less than <see cref="ChannelSettings.BulkSilenceLimit"/>, which would
+    /// otherwise close the connection first.
+    /// </summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(15);
 
     public void Encode(WireWriter writer)
@@ -22,7 +25,7 @@ internal sealed record RpcRequest(string Topic, ReadOnlyMemory<byte> Bytes, Time
         writer.Blob(Bytes.Span);
     }
 
-    /// <exception cref="WireException">Not a request.</exception>
+    /// <exception cref="WireException">The bytes are not a valid request.</exception>
     public static RpcRequest Decode(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);

@@ -1,32 +1,39 @@
 namespace Loom.Raft.Sessions;
 
 /// <summary>
-/// Outcomes of the sequences [Floor, Floor + 1,024) of one session (P1). A ring that grows with what is used of the
-/// window: most sessions have a few writes in flight.
-/// A slot is empty (not seen), pending (decided, not yet applied) or done.
+/// Holds the outcomes of one session's writes, for the 1,024 sequences from <see cref="Floor"/> on (rule P1).
 /// </summary>
+/// <remarks>
+/// It is a ring buffer that grows only as far as the window is used, because most sessions have few writes in flight.
+/// </remarks>
 internal sealed class OutcomeWindow
 {
     public const int Size = 1024;
 
-    private const int Smallest = 8;
+    private const int MinSlots = 8;
 
     private Outcome[] outcomes = [];
     private State[] states = [];
 
     public enum State : byte
     {
+        /// <summary>No write with this sequence has come yet.</summary>
         Empty,
+
+        /// <summary>The write is to be applied, and its outcome is not known yet.</summary>
         Pending,
+
+        /// <summary>The write was applied, and its outcome is kept.</summary>
         Done,
     }
 
     /// <summary>
-    /// All sequences below are settled: nothing is known of them, and nothing of them may be applied.
+    /// The lowest sequence of the window. All lower ones are settled: their outcomes are dropped, and they must never
+    /// be applied.
     /// </summary>
     public long Floor { get; private set; }
 
-    /// <summary>Slots that are not empty.</summary>
+    /// <summary>The number of sequences that are pending or done.</summary>
     public int Count { get; private set; }
 
     /// <summary>Raises the floor and forgets what falls below it.</summary>
@@ -41,14 +48,20 @@ internal sealed class OutcomeWindow
         for (long sequence = Floor; sequence < end; sequence++)
         {
             ref State slot = ref states[sequence & (states.Length - 1)];
-            Count -= slot == State.Empty ? 0 : 1;
+            if (slot != State.Empty)
+            {
+                Count--;
+            }
+
             slot = State.Empty;
         }
 
         Floor = floor;
     }
 
-    /// <summary>State of a sequence of the window; empty outside of it.</summary>
+    /// <summary>
+    /// Returns the state of a sequence, and its outcome if it is done. A sequence outside the window is empty.
+    /// </summary>
     public State Find(long sequence, out Outcome outcome)
     {
         outcome = default;
@@ -62,7 +75,7 @@ internal sealed class OutcomeWindow
         return states[at];
     }
 
-    /// <summary>Sets the slot of a sequence of the window.</summary>
+    /// <summary>Stores the state and the outcome of a sequence, which must lie inside the window.</summary>
     public void Set(long sequence, State state, in Outcome outcome)
     {
         if (sequence < Floor || sequence - Floor >= Size)
@@ -75,7 +88,11 @@ internal sealed class OutcomeWindow
 
         Grow((int)(sequence - Floor) + 1);
         long at = sequence & (states.Length - 1);
-        Count += states[at] == State.Empty ? 1 : 0;
+        if (states[at] == State.Empty)
+        {
+            Count++;
+        }
+
         states[at] = state;
         outcomes[at] = outcome;
     }
@@ -87,7 +104,7 @@ internal sealed class OutcomeWindow
             return;
         }
 
-        int size = Smallest;
+        int size = MinSlots;
         while (size < needed)
         {
             size *= 2;
@@ -105,6 +122,6 @@ internal sealed class OutcomeWindow
         outcomes = newOutcomes;
     }
 
-    /// <summary>End of the part of the window that can hold anything.</summary>
+    /// <summary>The first sequence beyond the allocated slots. All sequences from there on are empty.</summary>
     public long End => Floor + states.Length;
 }

@@ -1,17 +1,20 @@
 namespace Loom.Raft.Sessions;
 
-/// <summary>One session: its owner, its window, and its place in the order of last use (the table's list).</summary>
+/// <summary>
+/// One open session of the <see cref="SessionTable"/>: who opened it, and the outcomes of its recent writes.
+/// </summary>
 internal sealed class Session(long id, SessionOwner owner)
 {
-    /// <summary>Index of the entry that opened it: never reused.</summary>
+    /// <summary>The index of the entry that opened the session, so no id is ever used twice.</summary>
     public long Id { get; } = id;
 
     public SessionOwner Owner { get; } = owner;
 
     public OutcomeWindow Window { get; } = new();
 
-    /// <summary>Cluster time of the last entry that named it.</summary>
+    /// <summary>The cluster time of the last entry that named this session, in ns.</summary>
     public long LastUsed { get; set; }
 
+    /// <summary>This session's node in the table's list of sessions by last use.</summary>
     public LinkedListNode<Session> Place => field ??= new(this);
 }

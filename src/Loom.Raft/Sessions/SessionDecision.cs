@@ -1,32 +1,51 @@
 namespace Loom.Raft.Sessions;
 
-/// <summary>Who opened a session: the waiter of the opening entry is found by it (P2).</summary>
+/// <summary>
+/// Says who opened a session. The process that waits for the opening entry recognizes its session by these values (rule
+/// P2).
+/// </summary>
 internal readonly record struct SessionOwner(MemberId Member, ulong Incarnation, ulong Nonce);
 
-/// <summary>What to do with a proposal of a session. Values go into the apply hash (S5): never renumber.</summary>
+/// <summary>
+/// What the applier must do with a write, as the <see cref="SessionTable"/> decides. The numbers go into the apply hash
+/// that replicas compare, so never change them (rule S5).
+/// </summary>
 internal enum SessionVerdict : byte
 {
-    /// <summary>First time here: apply it, then <see cref="SessionTable.Record"/> its outcome.</summary>
+    /// <summary>The write is new. Apply it, and then pass its outcome to <see cref="SessionTable.Record"/>.</summary>
     Apply = 1,
 
-    /// <summary>Already applied: the outcome is in the decision; its reads are gone (P2).</summary>
+    /// <summary>
+    /// The write was applied before, so skip it. The decision has its outcome, but the values that it read were not
+    /// kept (rule P2).
+    /// </summary>
     Repeat = 2,
 
-    /// <summary>No such session: it ended, or never was. Never created by use (P1).</summary>
+    /// <summary>
+    /// The write is refused, because its session has ended or never existed. A write never creates a session (rule P1).
+    /// </summary>
     SessionExpired = 3,
 
-    /// <summary>Below the floor: settled long ago. Never a success (P1).</summary>
+    /// <summary>
+    /// The write is refused, because its sequence is below the session's floor and so was settled earlier. This is
+    /// never reported as a success (rule P1).
+    /// </summary>
     StaleSequence = 4,
 
-    /// <summary>Sequence ≥ floor + 1,024: the proposer broke its promise to wait (P1).</summary>
+    /// <summary>
+    /// The write is refused, because its sequence is 1,024 or more above the floor. Its sender should have waited (rule
+    /// P1).
+    /// </summary>
     BeyondWindow = 5,
 
     /// <summary>
-    /// Decided earlier, but its outcome was not recorded yet: it stands in the same batch. Apply and record what was
-    /// gathered, then decide again.
+    /// The write repeats one of the same batch, whose outcome is not recorded yet. Apply and record the writes gathered
+    /// so far, and then decide again.
     /// </summary>
     Wait = 6,
 }
 
-/// <summary>Verdict and, for a repeat, the outcome of the first application.</summary>
+/// <summary>
+/// The verdict on a write. For a repeat, it also has the outcome that the write had when it was applied.
+/// </summary>
 internal readonly record struct SessionDecision(SessionVerdict Verdict, Outcome Outcome = default);

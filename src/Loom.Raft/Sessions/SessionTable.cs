@@ -4,27 +4,68 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Sessions;
 
 /// <summary>
-/// Which proposals were already applied (P1, P2): replicated state beside the application's, fed with every committed
-/// entry in order, the same on every replica.
-/// Use, per committed entry: <see cref="Advance"/> with its cluster time, then <see cref="Open"/> for an OpenSession
-/// entry or <see cref="Decide"/> for a Command;
-/// after the batch was applied, <see cref="Record"/> for each that was to Apply. How entries are cut into batches
-/// changes nothing: what is decided counts from then on, its outcome alone comes later.
+/// Remembers which writes were already applied, so that a write that is in the log twice is applied only once.
 /// </summary>
+/// <remarks>
+/// <para>A sender that gets no response must retry, so the log may hold several copies of a write. All copies carry the
+/// same id: the sender's <i>session</i>, and a <i>sequence</i> number in that session. This table keeps the outcome of
+/// each applied id. It is replicated state: every replica feeds it the same entries in the same order, and checkpoints
+/// and snapshots contain it. So all replicas skip the same copies, also after a restart or a change of leader (rules P1
+/// and P2).</para>
+/// <para>The table cannot keep every outcome. So each write also carries the sender's <i>floor</i>, below which the
+/// sender will retry nothing. The table drops the outcomes below the floor, and refuses those sequences from then on.
+/// For example, entry 12 has opened session 12, whose process sends "add 1 to the counter" as sequence 57:</para>
+/// <list type="number">
+/// <item>The leader appends the write at index 900, but the connection breaks before the sender hears of it. The sender
+/// retries, and the leader appends the same write at index 903. Both entries commit.</item>
+/// <item>At entry 900 the table does not know 57, so the verdict is <c>Apply</c>. The counter goes from 4 to 5, and the
+/// table keeps that outcome.</item>
+/// <item>At entry 903 the table finds 57, so the verdict is <c>Repeat</c>, with the kept outcome. The state machine
+/// never sees this entry, and the counter stays 5.</item>
+/// <item>The next write has sequence 58 and floor 58, so the table drops the outcome of 57. If a third, delayed copy of
+/// 57 still reaches the log, it gets <c>StaleSequence</c> and is not applied either.</item>
+/// </list>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>Each sequence from the floor on is tracked by itself, up to 1,024 of them. The highest sequence alone would
+/// not do: if 57 is lost and 58 is applied, the retry of 57 would look like a repeat.</item>
+/// <item>Only a log entry opens a session, and its index is the session's id, so no id is used twice. A write of an
+/// unknown session is refused. If it created the session, a retry after the session's expiry would be applied
+/// again.</item>
+/// <item>How the entries are split into batches changes nothing. A verdict counts at once, and only its outcome is
+/// added later.</item>
+/// </list>
+/// <para>For each committed entry, the applier calls <see cref="Advance"/>, and then <see cref="Open"/> if the entry
+/// opens a session, or <see cref="Decide"/> for each of its writes. Once the state machine has applied a write, the
+/// applier calls <see cref="Record"/>.</para>
+/// </remarks>
 internal sealed class SessionTable
 {
+    /// <summary>The max number of open sessions. One more ends the session that has been unused longest.</summary>
     public const int MaxSessions = 4096;
+
+    /// <summary>
+    /// The max number of outcomes in all sessions together. One more ends the session that has been unused longest.
+    /// </summary>
     public const int MaxOutcomes = 262_144;
+
+    /// <summary>How long an unused session lives: one hour of cluster time.</summary>
     public const long LifetimeNanoseconds = 3_600_000_000_000;
 
     private readonly int maxSessions;
     private readonly int maxOutcomes;
 
-    /// <summary>Ascending by id: ids are log indexes, so a new one goes to the end.</summary>
+    /// <summary>The open sessions, ascending by id. Ids are log indexes, so a new session goes to the end.</summary>
     private readonly List<Session> sessions = [];
 
-    /// <summary>The one that was unused longest comes first.</summary>
+    /// <summary>
+    /// The same sessions in the order of their last use. The one that has been unused longest comes first.
+    /// </summary>
     private readonly LinkedList<Session> byLastUse = new();
+
+    /// <summary>
+    /// The owner of each open session. It is immutable, so that other threads can read it without a lock.
+    /// </summary>
     private volatile ImmutableSortedDictionary<long, SessionOwner> owners = ImmutableSortedDictionary<
         long,
         SessionOwner
@@ -35,24 +76,28 @@ internal sealed class SessionTable
     public SessionTable()
         : this(MaxSessions, MaxOutcomes) { }
 
-    /// <summary>With smaller limits, for tests.</summary>
+    /// <summary>Creates a table with smaller limits, for tests.</summary>
     internal SessionTable(int maxSessions, int maxOutcomes)
     {
         this.maxSessions = maxSessions;
         this.maxOutcomes = maxOutcomes;
     }
 
-    /// <summary>Sessions that are open.</summary>
+    /// <summary>The number of open sessions.</summary>
     public int Count => sessions.Count;
 
-    /// <summary>Outcomes that are kept, of all sessions.</summary>
+    /// <summary>The number of outcomes that all sessions keep together.</summary>
     public int OutcomeCount => outcomes;
 
-    /// <summary>Who opened a session; null: it is not open here. Of all members, only this one is safe from any thread.</summary>
+    /// <summary>
+    /// Returns who opened a session, or null if it is not open on this replica. This is the only method of the table
+    /// that any thread may call.
+    /// </summary>
     public SessionOwner? OwnerOf(long session) => owners.TryGetValue(session, out SessionOwner owner) ? owner : null;
 
     /// <summary>
-    /// Ends the sessions that were unused for an hour of cluster time (P2). For every entry, whatever its kind.
+    /// Ends the sessions that have been unused for an hour (rule P2). Call it for every entry, whatever its kind. It
+    /// goes by the time in the entry and not by a clock, so all replicas end a session at the same entry.
     /// </summary>
     public void Advance(long clusterTime)
     {
@@ -64,11 +109,12 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Opens the session whose id is <paramref name="index"/>, and ends the one unused longest if there are too many.
+    /// Opens a session whose id is <paramref name="index"/>, the index of the opening entry. If the table is full, the
+    /// session that has been unused longest ends first.
     /// </summary>
     public void Open(long index, long clusterTime, in SessionOwner owner)
     {
-        Follow(index);
+        RequireLogOrder(index);
         Advance(clusterTime);
         if (sessions.Count >= maxSessions)
         {
@@ -80,12 +126,16 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Decides about a proposal; raises the floor of its session. Deciding the same entry again (after Wait) is
-    /// harmless.
+    /// Decides whether a write must be applied, is a repeat, or is refused, and raises the floor of its session. After
+    /// the verdict <see cref="SessionVerdict.Wait"/>, it is safe to call it again for the same write.
     /// </summary>
+    /// <param name="index">The index of the write's entry.</param>
+    /// <param name="clusterTime">The cluster time in that entry, in ns.</param>
+    /// <param name="id">The write's session and sequence.</param>
+    /// <param name="floor">The sequence below which the sender will retry nothing.</param>
     public SessionDecision Decide(long index, long clusterTime, ProposalId id, long floor)
     {
-        Follow(index);
+        RequireLogOrder(index);
         Advance(clusterTime);
         Session? session = FindSession(id.Session);
         if (session is null)
@@ -105,8 +155,8 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Keeps the outcome of a proposal whose verdict was Apply, unless its session ended or its floor passed it
-    /// meanwhile.
+    /// Keeps the outcome of a write whose verdict was <see cref="SessionVerdict.Apply"/>, for its repeats. It does
+    /// nothing if the session has ended since, or the floor has passed the write.
     /// </summary>
     public void Record(ProposalId id, in Outcome outcome)
     {
@@ -118,9 +168,12 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// P3, after a snapshot install: Repeat with its outcome, StaleSequence, SessionExpired; null when absent (keep
-    /// waiting).
+    /// Looks a write up, and changes nothing. After a snapshot is installed, the proposer learns in this way what
+    /// became of writes whose entries were never applied here (rule P3).
     /// </summary>
+    /// <returns><c>Repeat</c> with the outcome if the write was applied, <c>StaleSequence</c> or <c>SessionExpired</c>
+    /// if the table cannot tell any more, or null if the write was not applied and its caller must keep
+    /// waiting.</returns>
     public SessionDecision? Find(ProposalId id)
     {
         Session? session = FindSession(id.Session);
@@ -134,8 +187,8 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// The first session that this owner opened, or 0. A duplicate of the opening entry opened a second one, which the
-    /// owner never uses (P2).
+    /// Returns the id of the first session that this owner opened, or 0 if there is none. A retry of the opening entry
+    /// may have opened a second one, which the owner never uses (rule P2).
     /// </summary>
     public long FindSession(in SessionOwner owner)
     {
@@ -150,10 +203,13 @@ internal sealed class SessionTable
         return 0;
     }
 
-    /// <summary>Canonical bytes, for snapshots. Nothing may be pending.</summary>
+    /// <summary>
+    /// Returns the table as bytes for a checkpoint or a snapshot. Equal tables give equal bytes. Each decided write
+    /// must have its outcome by now.
+    /// </summary>
     public byte[] Serialize() => SessionTableCodec.Encode(byLastUse, outcomes);
 
-    /// <summary>Replaces the content by <see cref="Serialize"/>d bytes.</summary>
+    /// <summary>Replaces the content of the table with bytes that <see cref="Serialize"/> has returned.</summary>
     public void Deserialize(ReadOnlySpan<byte> bytes)
     {
         List<Session> read = SessionTableCodec.Decode(bytes);
@@ -162,17 +218,18 @@ internal sealed class SessionTable
         outcomes = 0;
         lastIndex = 0;
 
-        // They come in the order of last use, which is the order of the list; the table itself is sorted by id.
+        // The bytes have the sessions in the order of their last use, so inserting them in turn restores that order.
         foreach (Session session in read)
         {
             outcomes += session.Window.Count;
             Insert(session);
         }
 
-        // In one step: a reader must not take a session that is still to be inserted for one that has ended.
+        // Replace all owners at once. Otherwise another thread could find a session missing, and take it for ended.
         owners = read.ToImmutableSortedDictionary(static session => session.Id, static session => session.Owner);
     }
 
+    /// <summary>Returns the verdict for a sequence of an open session, and changes nothing.</summary>
     private static SessionDecision Classify(Session session, long sequence)
     {
         if (sequence < session.Window.Floor)
@@ -193,7 +250,8 @@ internal sealed class SessionTable
         };
     }
 
-    private void Follow(long index)
+    /// <summary>Throws if an entry comes out of log order.</summary>
+    private void RequireLogOrder(long index)
     {
         if (index < lastIndex)
         {
@@ -213,7 +271,8 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// A decided sequence counts at once, so that who ends for room does not depend on how entries are batched.
+    /// Marks a sequence as decided, and ends other sessions if the table has too many outcomes. The sequence counts at
+    /// once, before its outcome is known, so that the batching of entries has no effect on which sessions end.
     /// </summary>
     private void Reserve(Session session, long sequence)
     {
@@ -229,24 +288,24 @@ internal sealed class SessionTable
 
     private Session? FindSession(long id)
     {
-        int at = PlaceOf(id);
+        int at = PositionOf(id);
         return at < sessions.Count && sessions[at].Id == id ? sessions[at] : null;
     }
 
-    /// <summary>Place of the first session whose id is not smaller.</summary>
-    private int PlaceOf(long id) =>
+    /// <summary>Returns the position in the sorted list of the first session whose id is at least this one.</summary>
+    private int PositionOf(long id) =>
         Bisection.First(0, sessions.Count, (sessions, id), static (at, s) => s.sessions[at].Id >= s.id);
 
     private void Insert(Session session)
     {
-        sessions.Insert(PlaceOf(session.Id), session);
+        sessions.Insert(PositionOf(session.Id), session);
         byLastUse.AddLast(session.Place);
     }
 
     private void End(Session session)
     {
         outcomes -= session.Window.Count;
-        sessions.RemoveAt(PlaceOf(session.Id));
+        sessions.RemoveAt(PositionOf(session.Id));
         owners = owners.Remove(session.Id);
         byLastUse.Remove(session.Place);
     }

@@ -1,7 +1,9 @@
 namespace Loom.Raft.Sessions;
 
 /// <summary>
-/// Canonical bytes of a session table: part of Raft's section of a snapshot.
+/// Encodes a session table for Raft's section of a checkpoint or a snapshot. Equal tables give equal bytes.
+/// </summary>
+/// <remarks>
 /// <code>
 /// u8 version = 1 | u32 sessions
 ///   per session, the one unused longest first:
@@ -9,7 +11,7 @@ namespace Loom.Raft.Sessions;
 ///     per outcome, ascending: u32 sequence - floor | i32 code | i32 branch | i64 revision | i64 extra
 /// all integers little-endian
 /// </code>
-/// </summary>
+/// </remarks>
 internal static class SessionTableCodec
 {
     private const byte Version = 1;
@@ -30,7 +32,7 @@ internal static class SessionTableCodec
         return writer.Written.ToArray();
     }
 
-    /// <summary>Sessions in the order of last use.</summary>
+    /// <summary>Returns the encoded sessions, starting with the one that has been unused longest.</summary>
     /// <exception cref="FormatException">The bytes are not a session table of a version that this build
     /// knows.</exception>
     public static List<Session> Decode(ReadOnlySpan<byte> bytes)

@@ -1,17 +1,18 @@
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// A state captured between two applied batches, and what its manifest says of it. The holder disposes of the state.
+/// A view of the state that was captured between two applied batches, together with its manifest. The owner of this
+/// object must dispose of the state.
 /// </summary>
-/// <param name="described">The manifest; its header may still be missing.</param>
-/// <param name="state">The state.</param>
+/// <param name="described">The manifest, whose header may still be missing.</param>
+/// <param name="state">The captured state.</param>
 internal sealed class CapturedSnapshot(SnapshotManifest described, IStateSnapshot state)
 {
     private SnapshotManifest? whole;
 
     /// <summary>
-    /// Read by the holder's thread: the state writes its header down now, which may take long, and the loop must not
-    /// wait for that.
+    /// The complete manifest. The first read makes the state serialize its header, which may take long. So the owner's
+    /// thread reads it, and never the consensus loop.
     /// </summary>
     public SnapshotManifest Manifest => whole ??= described with { Header = state.Header };
 

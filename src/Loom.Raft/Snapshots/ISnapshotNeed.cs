@@ -3,31 +3,31 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// What a <see cref="SnapshotReceiver"/> needs of its replica: called on the fetcher's thread, except
-/// <see cref="HangUp"/>.
+/// What a <see cref="SnapshotReceiver"/> needs from the replica for which it downloads. All members except
+/// <see cref="HangUp"/> are called on the receiver's thread.
 /// </summary>
 internal interface ISnapshotNeed
 {
-    /// <summary>The cluster whose snapshot it must be.</summary>
+    /// <summary>The id of the cluster from which the snapshot must come.</summary>
     ulong ClusterId { get; }
 
-    /// <summary>The other members, as they are now.</summary>
+    /// <summary>Returns the other members, with their current state of connection.</summary>
     IReadOnlyList<SourceCandidate> Candidates();
 
-    /// <summary>Dials a bulk channel.</summary>
-    /// <exception cref="IOException">Refused.</exception>
-    /// <exception cref="System.Net.Sockets.SocketException">Unreachable.</exception>
+    /// <summary>Opens a bulk connection to a member.</summary>
+    /// <exception cref="IOException">The member has refused the connection.</exception>
+    /// <exception cref="System.Net.Sockets.SocketException">The member cannot be reached.</exception>
     BulkConnection Dial(MemberId source);
 
-    /// <summary>Ends the connection that is dialled or used, from any thread.</summary>
+    /// <summary>Closes the connection that is being opened or used. Any thread may call it.</summary>
     void HangUp();
 
-    /// <summary>Begins to collect beside the present state.</summary>
+    /// <summary>Starts to build a new state from the snapshot, beside the present state.</summary>
     IStateInstallation BeginInstall(SnapshotManifest manifest);
 
     /// <summary>
-    /// All of it is here, verified and durable. The installation is the replica's from now on;
-    /// <see cref="SnapshotReceiver.Settled"/> says that it is done with it.
+    /// Hands over a snapshot that is complete, verified and durable. The replica owns the installation from now on, and
+    /// calls <see cref="SnapshotReceiver.Settled"/> when it has finished with it.
     /// </summary>
     void Collected(SnapshotManifest manifest, IStateInstallation installation);
 }

@@ -1,15 +1,17 @@
 namespace Loom.Raft.Snapshots;
 
-/// <summary>What a <see cref="SnapshotSender"/> needs of its replica. From any thread.</summary>
+/// <summary>
+/// What a <see cref="SnapshotSender"/> needs from the replica whose state it sends. Any thread may call it.
+/// </summary>
 internal interface ISnapshotOrigin
 {
-    /// <summary>Why this member cannot give a state of that index or later now; null: it can.</summary>
+    /// <summary>
+    /// Returns why this member cannot provide a state at <paramref name="minIndex"/> or later now, or null if it can.
+    /// </summary>
     SnapshotRefusal? Refuse(long minIndex);
 
-    /// <summary>
-    /// Captures the state between two applied batches; the state goes on. Responds once, from any thread: null if it
-    /// cannot be captured. May never respond while the member closes.
-    /// The response must be quick: it is given by a thread that others wait for.
-    /// </summary>
+    /// <summary>Captures the state between two applied batches, while the replica goes on applying.</summary>
+    /// <param name="captured">Is called once, on any thread, with the capture or with null if that failed. It may never
+    /// be called if the member is closing. It must return quickly, because other work waits for that thread.</param>
     void Capture(Action<CapturedSnapshot?> captured);
 }

@@ -1,7 +1,8 @@
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// A snapshot on its way in: what was taken of it, and where. Outlives the connections that bring it.
+/// A snapshot that is being downloaded: how much has arrived, and the installation into which it is written. It
+/// outlives a broken connection, so that the download can resume.
 /// </summary>
 internal sealed class InboundSnapshot(
     MemberId source,
@@ -20,8 +21,9 @@ internal sealed class InboundSnapshot(
 
     public TransferPosition Position { get; private set; } = TransferPosition.Start;
 
-    /// <exception cref="WireException">Not the next one.</exception>
-    /// <exception cref="InstallationException">The installation did not take it.</exception>
+    /// <summary>Writes the next chunk into the installation.</summary>
+    /// <exception cref="WireException">The number is not that of the next chunk.</exception>
+    /// <exception cref="InstallationException">The installation could not write the chunk.</exception>
     public void Take(long number, StateChunk chunk)
     {
         if (number != Position.Chunks + 1)
@@ -32,22 +34,24 @@ internal sealed class InboundSnapshot(
         Position = Position.After(chunk);
     }
 
-    /// <summary>Whether the source sent what arrived, all of it and nothing else.</summary>
+    /// <summary>
+    /// Returns whether exactly the chunks that the source has sent have arrived, by their count, size and hash.
+    /// </summary>
     public bool IsWhole(SnapshotEnd end) =>
         end.Chunks == Position.Chunks && end.Bytes == Position.Bytes && end.Hash == Position.Hash;
 
     /// <summary>Verifies the state and makes it durable.</summary>
-    /// <exception cref="InstallationException">It is damaged, or there is no space.</exception>
+    /// <exception cref="InstallationException">The state is damaged, or the disk is full.</exception>
     public void Complete() => InstallationException.Guard(installation.Complete);
 
-    /// <summary>The installation, which is not this object's any more.</summary>
+    /// <summary>Returns the installation, which the caller owns from now on.</summary>
     public IStateInstallation HandOver()
     {
         handedOver = true;
         return installation;
     }
 
-    /// <summary>Deletes what was taken, unless it was handed over.</summary>
+    /// <summary>Deletes what has been downloaded, unless the installation was handed over.</summary>
     public void Discard()
     {
         if (!handedOver)
@@ -58,11 +62,15 @@ internal sealed class InboundSnapshot(
 }
 
 /// <summary>
-/// Collecting the state failed on this side: told apart from a broken connection, which ends with I/O errors, too.
+/// The installation of a snapshot failed on the receiving member. The wrapper distinguishes that from a broken
+/// connection, which also causes I/O errors.
 /// </summary>
 internal sealed class InstallationException(Exception inner) : Exception(inner.Message, inner)
 {
-    /// <summary>The bytes are damaged: another source may have better ones. Otherwise the trouble is here.</summary>
+    /// <summary>
+    /// True if the received data is damaged, so that another source may have a better copy. Otherwise the problem is on
+    /// this member.
+    /// </summary>
     public bool IsDamage => InnerException is RaftException { Code: RaftErrorCode.Corruption };
 
     public static void Guard(Action work)

@@ -1,14 +1,17 @@
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// A capture that one receiver is getting, or may come back for (S4). Sent by one thread at a time
-/// (<see cref="Sending"/>, guarded by its source); the positions that the receiver can have reached are remembered, so
-/// that a resumption is checked against the bytes that were sent and not against its word.
+/// A captured state that one receiver is downloading, or may come back for after a broken connection (rule S4).
 /// </summary>
+/// <remarks>
+/// Only one thread sends it at a time. <see cref="Sending"/> marks that, under the lock of the sender. The capture
+/// remembers the recent positions that the receiver may have reached, so that a request to resume is checked against
+/// the bytes that were really sent.
+/// </remarks>
 internal sealed class OutboundSnapshot(MemberId receiver, long since)
 {
-    // What may lie between sender and receiver when a connection breaks: 10 MiB of usual socket buffers are 170 chunks.
-    // The bytes bound long cursors.
+    // The remembered positions must cover what is in flight when a connection breaks. Usual socket buffers of 10 MiB
+    // hold 170 chunks. The limit in bytes is for long cursors.
     private const int MaxPositions = 4096;
     private const int MaxCursorBytes = 4 * 1024 * 1024;
 
@@ -17,22 +20,24 @@ internal sealed class OutboundSnapshot(MemberId receiver, long since)
 
     public MemberId Receiver { get; } = receiver;
 
-    /// <summary>When it was asked for: its age is bounded, because compaction waits for it (S4).</summary>
+    /// <summary>
+    /// When the snapshot was requested. Its age is limited, because compaction waits for it (rule S4).
+    /// </summary>
     public long Since { get; } = since;
 
-    /// <summary>Null until the replica has responded.</summary>
+    /// <summary>The captured state, or null until the replica has provided it.</summary>
     public CapturedSnapshot? Captured { get; set; }
 
-    /// <summary>A thread sends it, or waits for its capture.</summary>
+    /// <summary>True while a thread sends this snapshot, or waits for its capture.</summary>
     public bool Sending { get; set; } = true;
 
-    /// <summary>Since when no thread sends it.</summary>
+    /// <summary>When the last thread stopped sending this snapshot.</summary>
     public long IdleSince { get; set; }
 
-    /// <summary>Up to where it was sent.</summary>
+    /// <summary>The position up to which the snapshot has been sent.</summary>
     public TransferPosition Position { get; private set; } = TransferPosition.Start;
 
-    /// <summary>One more chunk goes out.</summary>
+    /// <summary>Moves the position past one more chunk, and remembers it for a later resume.</summary>
     public void Advance(StateChunk chunk)
     {
         Position = Position.After(chunk);
@@ -44,7 +49,10 @@ internal sealed class OutboundSnapshot(MemberId receiver, long since)
         }
     }
 
-    /// <summary>Goes back to where the receiver stands. False: it was never there, or too long ago.</summary>
+    /// <summary>
+    /// Rewinds to the position that the receiver has reached. Returns false if the transfer never passed that position,
+    /// or passed it too long ago.
+    /// </summary>
     public bool ReturnTo(TransferPosition position)
     {
         if (position.IsSame(TransferPosition.Start))

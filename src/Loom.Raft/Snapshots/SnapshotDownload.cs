@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// Talks with the source of a snapshot: asks for it, checks the offer, and takes the chunks. What has arrived stays
-/// when the connection breaks, and the next one goes on there. Only the receiver's thread is in here.
+/// The receiver's side of the snapshot protocol: it sends the request, checks the source's offer, and takes the chunks.
+/// What has arrived is kept when a connection breaks, and the next connection resumes there. Only the thread of the
+/// <see cref="SnapshotReceiver"/> calls it.
 /// </summary>
 internal sealed class SnapshotDownload(
     ISnapshotNeed need,
@@ -19,22 +20,24 @@ internal sealed class SnapshotDownload(
     private InboundSnapshot? inbound;
     private volatile SnapshotProgress? progress;
 
-    /// <summary>What is on its way in, or null. Any thread may look.</summary>
+    /// <summary>The progress of the download, or null if there is none. Any thread may read it.</summary>
     public SnapshotProgress? Progress => progress;
 
-    /// <summary>Who sends what is being collected; null: nothing is.</summary>
+    /// <summary>The member that sends the current download, or null if there is none.</summary>
     public MemberId? Source => inbound?.Source;
 
-    /// <summary>How much of it has arrived.</summary>
+    /// <summary>The position up to which the current download has arrived.</summary>
     public TransferPosition Position => inbound?.Position ?? TransferPosition.Start;
 
-    /// <summary>What is being collected does not reach an index that is needed now.</summary>
+    /// <summary>
+    /// Returns whether a download is under way whose snapshot is older than <paramref name="minIndex"/>, and so is of
+    /// no use.
+    /// </summary>
     public bool IsBelow(long minIndex) => inbound is not null && inbound.Manifest.At.Index < minIndex;
 
-    /// <summary>
-    /// Returns the whole snapshot, verified and durable. Null: the source refused, or <paramref name="isOff"/> says
-    /// that none is needed any more.
-    /// </summary>
+    /// <summary>Requests a snapshot on this connection, or resumes the current one, and receives it.</summary>
+    /// <returns>The complete snapshot, verified and durable. It is null if the source refused, or if
+    /// <paramref name="isOff"/> says that the snapshot is no longer needed.</returns>
     public InboundSnapshot? Ask(BulkConnection connection, MemberId source, long minIndex, Func<bool> isOff)
     {
         SnapshotRequest request = new(minIndex, inbound?.Manifest.Id ?? 0, Position);
@@ -63,7 +66,7 @@ internal sealed class SnapshotDownload(
 
     private void TakeRefusal(MemberId source, SnapshotRefusal refusal)
     {
-        // Our last connection has not ended there yet: what is collected is as good as before.
+        // The source has not noticed yet that our last connection has ended. Keep what has arrived, and retry.
         if (refusal.Reason == RefusalReason.Busy && inbound is not null)
         {
             throw new WireException(refusal.Text);

@@ -3,21 +3,20 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// What a snapshot is, sent before its chunks: enough to check it, to resume it and to put a log's base where it stands
-/// (S3).
+/// The description of a snapshot, which is sent before its chunks. The receiver needs it to check the snapshot, to
+/// resume the transfer, and to restart its log at the snapshot's index (rule S3).
 /// </summary>
-/// <param name="Id">Random, drawn by the source at the capture: chunks of two captures never mix, and a resumption
-/// names it.</param>
-/// <param name="ClusterId">Another cluster's is refused.</param>
-/// <param name="Source">The member that captured it.</param>
-/// <param name="SourceTerm">
-/// The source's term at the capture. Everything in the snapshot was committed in this term or an earlier one; a
-/// receiver of a lower term enters it first, so that the leader it then follows holds all of it (leader completeness).
-/// </param>
-/// <param name="At">Index and term of the last entry in it, and Raft's section (sessions, apply hash, cluster
-/// time).</param>
+/// <param name="Id">A random number that the source draws for each capture. A request to resume names it, so that
+/// chunks of two captures never mix.</param>
+/// <param name="ClusterId">The id of the source's cluster. A receiver refuses a snapshot of another cluster.</param>
+/// <param name="Source">The member that captured the snapshot.</param>
+/// <param name="SourceTerm">The source's term at the capture. Everything in the snapshot was committed in this term or
+/// an earlier one. A receiver with a lower term enters this term first, so that each leader that it then follows has
+/// all of these entries (Raft's leader completeness).</param>
+/// <param name="At">The index and term of the last entry in the snapshot, and Raft's own section of the state: the
+/// sessions, the apply hash and the cluster time.</param>
 /// <param name="Configuration">The configuration in force at that index, and the index of its entry.</param>
-/// <param name="Header">The application's description (<see cref="IStateSnapshot.Header"/>).</param>
+/// <param name="Header">The application's own description of the state (<see cref="IStateSnapshot.Header"/>).</param>
 internal sealed record SnapshotManifest(
     ulong Id,
     ulong ClusterId,
@@ -29,8 +28,8 @@ internal sealed record SnapshotManifest(
 )
 {
     /// <summary>
-    /// Whether its cluster had this token. The ids of the members show it. False also if every member was added later,
-    /// with a random id.
+    /// Returns whether the snapshot's cluster had this token, which shows in member ids that are derived from it. It
+    /// also returns false if every member was added later, with a random id.
     /// </summary>
     public bool HasToken(string token) =>
         Configuration.Configuration.Members.Any(m =>

@@ -5,7 +5,8 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// Bytes of a <see cref="SnapshotManifest"/>, the same on the wire and in a file. Everything is little-endian:
+/// Encodes and decodes a <see cref="SnapshotManifest"/>. The bytes are the same on the wire and in a file, and all
+/// numbers are little-endian:
 /// <code>
 ///  0 magic "LOOMSNAP" │ 8 u32 version = 1 │ 12 u32 length of what follows, without the checksum
 /// 16 u64 id │ u64 cluster id │ u64 source member │ i64 source term │ i64 index │ i64 term │ i64 index of the
@@ -17,8 +18,8 @@ namespace Loom.Raft.Snapshots;
 internal static class SnapshotManifestCodec
 {
     /// <summary>
-    /// Largest manifest that is read. 4,096 sessions with 262,144 outcomes (P2) are about 12 MiB; the rest is room for
-    /// the application's header.
+    /// The size of the largest manifest that is read. The maximum of 4,096 sessions with 262,144 outcomes (rule P2)
+    /// takes about 12 MiB, and the rest is room for the application's header.
     /// </summary>
     public const int MaxBytes = 32 * 1024 * 1024;
 
@@ -27,7 +28,8 @@ internal static class SnapshotManifestCodec
 
     private static ReadOnlySpan<byte> Magic => "LOOMSNAP"u8;
 
-    /// <exception cref="InvalidOperationException">Larger than a reader would accept.</exception>
+    /// <summary>Returns the bytes of a manifest.</summary>
+    /// <exception cref="InvalidOperationException">The manifest is larger than a reader would accept.</exception>
     public static byte[] Encode(SnapshotManifest manifest)
     {
         WireWriter writer = new(1024 + manifest.At.Section.Length + manifest.Header.Length);
@@ -53,11 +55,9 @@ internal static class SnapshotManifestCodec
         return writer.Written.ToArray();
     }
 
-    /// <summary>
-    /// Nothing is allocated before the lengths and the checksum have been checked against what is there.
-    /// </summary>
-    /// <exception cref="InvalidDataException">Not a manifest, damaged, or of a version that this build does not
-    /// know.</exception>
+    /// <summary>Reads a manifest. It verifies the length and the checksum before it allocates anything.</summary>
+    /// <exception cref="InvalidDataException">The bytes are not a manifest, are damaged, or are of a version that this
+    /// build does not know.</exception>
     public static SnapshotManifest Decode(ReadOnlySpan<byte> bytes)
     {
         ReadOnlySpan<byte> fields = Verified(bytes);
@@ -72,7 +72,8 @@ internal static class SnapshotManifestCodec
     }
 
     /// <summary>Decodes the manifest of a backup.</summary>
-    /// <exception cref="RaftException">Corruption: damaged. CannotOpen: of a version that this build does not know.</exception>
+    /// <exception cref="RaftException">The code is Corruption if the manifest is damaged, and CannotOpen if it is of a
+    /// version that this build does not know.</exception>
     public static SnapshotManifest DecodeStored(ReadOnlySpan<byte> bytes)
     {
         try
@@ -91,7 +92,9 @@ internal static class SnapshotManifestCodec
         }
     }
 
-    /// <summary>It begins as a manifest of a version that this build does not know.</summary>
+    /// <summary>
+    /// Returns whether the bytes start like a manifest, but of a version that this build does not know.
+    /// </summary>
     public static bool IsOfOtherVersion(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= PrefixBytes
         && bytes.StartsWith(Magic)
@@ -145,7 +148,8 @@ internal static class SnapshotManifestCodec
         Configuration configuration = ConfigurationCodec.Decode(reader.Blob());
         byte[] header = reader.Blob().ToArray();
         reader.End();
-        // A source that says otherwise breaks the order of terms or of indexes, whatever its checksum says.
+        // A valid checksum does not prove that the source was right. These values would break the order of terms or
+        // indexes.
         if (
             id == 0
             || index < 1

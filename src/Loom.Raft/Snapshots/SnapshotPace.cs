@@ -1,14 +1,19 @@
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// How fast a source sends, all its transfers together (S4): a token bucket whose rate gives way to replication. Time
-/// is divided into windows; one in which writes flowed sets the rate to a fifth of the limit, for source and receiver
-/// take processor and disk from the writes long before anything queues; one without adds a 64th of the limit. So a
-/// transfer leaves room at once, comes back in some three seconds (sooner, it would be fast in every short pause of a
-/// load that lasts), and never starves: a member without a state is a danger, too.
+/// Limits the rate at which a member sends snapshots, for all transfers together, so that they do not slow down writes
+/// (rule S4).
 /// </summary>
-/// <param name="bytesPerSecond">The limit.</param>
-/// <param name="isBusy">Whether replication has work now; asked once per chunk.</param>
+/// <remarks>
+/// <para>It is a token bucket whose rate adapts in windows of 50 ms. A window in which there were writes sets the rate
+/// to a fifth of the limit, because a transfer takes processor and disk from the writes long before any queue grows. A
+/// window without writes adds a 64th of the limit.</para>
+/// <para>So a transfer slows down at once, and regains its full rate in about three seconds. If it recovered sooner, it
+/// would speed up in every short pause of a lasting load. It never stops entirely, because a member without a state is
+/// a risk too.</para>
+/// </remarks>
+/// <param name="bytesPerSecond">The highest rate.</param>
+/// <param name="isBusy">Returns whether replication has work now. It is called once for each chunk.</param>
 internal sealed class SnapshotPace(long bytesPerSecond, Func<bool> isBusy)
 {
     private const long Second = 1_000_000_000;
@@ -16,7 +21,8 @@ internal sealed class SnapshotPace(long bytesPerSecond, Func<bool> isBusy)
     private const int BusyShare = 5;
     private const int Step = 64;
 
-    // What may go at once after a pause, in time: more would be a burst that the limit is there to prevent.
+    // The credit that a pause may build up, in nanoseconds of sending. More would allow the bursts that the limit is
+    // meant to prevent.
     private const long Burst = 10_000_000;
 
     private readonly object gate = new();
@@ -25,10 +31,12 @@ internal sealed class SnapshotPace(long bytesPerSecond, Func<bool> isBusy)
     private long windowEnd = long.MinValue / 2;
     private bool wasBusy;
 
-    /// <summary>Bytes per second now.</summary>
+    /// <summary>The current rate, in bytes per second.</summary>
     public long Rate { get; private set; } = bytesPerSecond;
 
-    /// <summary>These bytes were sent: how long (ns) to wait before the next.</summary>
+    /// <summary>
+    /// Records that these bytes were sent, and returns how many nanoseconds to wait before sending more.
+    /// </summary>
     public long Spend(long now, long bytes)
     {
         bool busy = isBusy();

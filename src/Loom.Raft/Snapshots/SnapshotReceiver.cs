@@ -7,11 +7,16 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// Gets a snapshot while the replica needs one (S4): chooses the source, dials it, lets <see cref="SnapshotDownload"/>
-/// collect the chunks beside the present state, dials again when the connection breaks, turns to the next source when
-/// one has nothing or sends damage, and hands the whole over. It never gives up while the need lasts.
-/// A thread of the host runs it; the loop tells it what is needed.
+/// Downloads a snapshot from another member whenever the replica needs one, and never gives up while that need lasts
+/// (rule S4).
 /// </summary>
+/// <remarks>
+/// <para>It chooses a source, connects to it, and lets <see cref="SnapshotDownload"/> write the chunks beside the
+/// present state. If the connection breaks, it reconnects with backoff and resumes. If the source has no snapshot or
+/// sends damaged data, it asks the next one. At the end it hands the complete snapshot to the replica.</para>
+/// <para>A thread of the host calls <see cref="Run"/>, and the consensus loop says through <see cref="Want"/> what is
+/// needed.</para>
+/// </remarks>
 internal sealed class SnapshotReceiver
 {
     private readonly ISnapshotNeed need;
@@ -40,13 +45,16 @@ internal sealed class SnapshotReceiver
         download = new SnapshotDownload(need, limits, choice, now, log);
     }
 
-    /// <summary>What is on its way in, or null.</summary>
+    /// <summary>The progress of the download, or null if there is none.</summary>
     public SnapshotProgress? Progress => download.Progress;
 
     /// <inheritdoc cref="SourceChoice.IsExhausted"/>
     public bool LacksSource => isExhausted && Progress is null;
 
-    /// <summary>The replica needs a state of this index or later; null: none any more.</summary>
+    /// <summary>
+    /// Says that the replica needs a state at <paramref name="minIndex"/> or later. Null says that it no longer needs
+    /// one.
+    /// </summary>
     public void Want(long? minIndex)
     {
         lock (gate)
@@ -73,7 +81,8 @@ internal sealed class SnapshotReceiver
     }
 
     /// <summary>
-    /// The replica has installed what was handed over, or does not want it: this thread disposes of it.
+    /// Says that the replica has installed the snapshot that was handed over, or does not want it. The receiver's
+    /// thread then disposes of the installation.
     /// </summary>
     public void Settled(IStateInstallation installation)
     {
@@ -85,7 +94,9 @@ internal sealed class SnapshotReceiver
         changed.Set();
     }
 
-    /// <summary>Ends <see cref="Run"/>, whatever it waits for, unless it is stuck in the machine.</summary>
+    /// <summary>
+    /// Makes <see cref="Run"/> return, whatever it is waiting for, unless it is stuck in a call of the state machine.
+    /// </summary>
     public void Stop()
     {
         stopping = true;
@@ -93,7 +104,9 @@ internal sealed class SnapshotReceiver
         need.HangUp();
     }
 
-    /// <summary>The thread's work, until <see cref="Stop"/>.</summary>
+    /// <summary>
+    /// Downloads snapshots as they are needed, until <see cref="Stop"/> is called. It blocks the calling thread.
+    /// </summary>
     public void Run()
     {
         try
@@ -136,8 +149,7 @@ internal sealed class SnapshotReceiver
         {
             one.Dispose();
         }
-        // If it was discarded, the next one shall not follow in the same breath: whatever was wrong with it needs a
-        // moment to pass.
+        // If the snapshot was discarded, do not fetch the next one at once. The cause may need a moment to pass.
         if (!stopping)
         {
             _ = changed.Wait(limits.Pause);
@@ -175,7 +187,10 @@ internal sealed class SnapshotReceiver
         }
     }
 
-    /// <summary>The need ended, or what is being collected does not meet it any more.</summary>
+    /// <summary>
+    /// Returns whether to abandon the download: the receiver is stopping, no snapshot is needed any more, or a newer
+    /// one is needed.
+    /// </summary>
     private bool IsOff()
     {
         lock (gate)
@@ -184,7 +199,9 @@ internal sealed class SnapshotReceiver
         }
     }
 
-    /// <summary>Asks one source until it has given all, or nothing comes from it any more.</summary>
+    /// <summary>
+    /// Downloads from one source until the snapshot is complete, or that source delivers nothing more.
+    /// </summary>
     private void FetchOnce(long minIndex)
     {
         if (download.IsBelow(minIndex))

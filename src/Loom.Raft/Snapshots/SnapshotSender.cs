@@ -5,32 +5,40 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Snapshots;
 
-/// <summary>Bounds of a source (S4), in ns and bytes; tests shorten them.</summary>
+/// <summary>
+/// The limits of a <see cref="SnapshotSender"/>, in nanoseconds and bytes (rule S4). Tests shorten them.
+/// </summary>
 internal sealed record SourceLimits
 {
-    /// <summary>Captures held at a time: each keeps memory that compaction cannot free.</summary>
+    /// <summary>
+    /// The maximum number of captures that are held at a time. Each keeps memory that compaction cannot free.
+    /// </summary>
     public int Captures { get; init; } = 2;
 
-    /// <summary>How long a capture waits for a receiver whose connection broke.</summary>
+    /// <summary>How long a capture is kept for a receiver whose connection has broken.</summary>
     public long IdleTime { get; init; } = 60_000_000_000;
 
-    /// <summary>How long a capture may be held in all.</summary>
+    /// <summary>How long a capture may be held in total.</summary>
     public long Age { get; init; } = 600_000_000_000;
 
-    /// <summary>How long the replica may take to capture: the applier is in the middle of a batch.</summary>
+    /// <summary>
+    /// How long to wait for the replica to capture its state. The applier may first have to finish a batch.
+    /// </summary>
     public long CaptureTime { get; init; } = 10_000_000_000;
 
     /// <summary>
-    /// Bytes of one chunk, so that one with a usual cursor fits into one frame, and its array is no large object.
+    /// The size of a chunk, in bytes. It is chosen so that a chunk with a usual cursor fits into one frame, and its
+    /// array stays out of the large object heap.
     /// </summary>
     public int ChunkBytes { get; init; } = 60 * 1024;
 }
 
-/// <summary>
-/// Gives this member's state to others (S4): captures it, streams it in chunks, and keeps the capture for a while when
-/// the connection breaks, so that the receiver goes on where it stood. At most two receivers; applying and serving go
-/// on meanwhile. Called on the connections' own threads, one per receiver.
-/// </summary>
+/// <summary>Sends this member's state to members that need a snapshot (rule S4).</summary>
+/// <remarks>
+/// It captures the state, and streams it in chunks while the member goes on applying and serving. If a connection
+/// breaks, it keeps the capture for a while, so that the receiver can resume. It serves at most two receivers at a
+/// time, each on the thread of its own connection.
+/// </remarks>
 internal sealed class SnapshotSender(
     ISnapshotOrigin origin,
     SnapshotPace pace,
@@ -39,15 +47,15 @@ internal sealed class SnapshotSender(
     ILogger log
 )
 {
-    // Larger than any request: the cursor in it is as long as a key, and keys have no limit of their own but the
-    // proposal's.
+    // This is larger than any request. The cursor in a request is as long as a key, and only the size of a proposal
+    // limits a key.
     private const int MaxRequestBytes = 68 * 1024 * 1024;
 
     private readonly object gate = new();
     private readonly List<OutboundSnapshot> outbound = [];
     private bool closing;
 
-    /// <summary>Captures that are held, sending or waiting.</summary>
+    /// <summary>The number of captures that are being sent, or are kept for a receiver to resume.</summary>
     public int Held
     {
         get
@@ -60,7 +68,8 @@ internal sealed class SnapshotSender(
     }
 
     /// <summary>
-    /// Serves one connection until it ends; then its thread watches over the capture until that is resumed or given up.
+    /// Serves one connection until it ends. If the transfer is incomplete, the call returns only when another
+    /// connection has resumed it, or its capture is released.
     /// </summary>
     public void Serve(BulkConnection connection)
     {
@@ -92,10 +101,9 @@ internal sealed class SnapshotSender(
         }
     }
 
-    /// <summary>
-    /// Nothing is sent any more; returns when no capture is held, so that the machine may close. False: one is stuck in
-    /// the machine.
-    /// </summary>
+    /// <summary>Stops all transfers, and waits until no capture is held, so that the state machine can close.</summary>
+    /// <returns>False if a capture is still held at the deadline <paramref name="until"/>, because a thread is stuck in
+    /// the state machine.</returns>
     public bool Close(long until)
     {
         lock (gate)
@@ -120,7 +128,10 @@ internal sealed class SnapshotSender(
         return TransferCodec.DecodeRequest(body.Span);
     }
 
-    /// <summary>Finds what is resumed, or a place for a new capture. Not null: refused.</summary>
+    /// <summary>
+    /// Finds the capture that the request resumes, or makes room for a new one. Returns the refusal, or null if the
+    /// request is admitted.
+    /// </summary>
     private SnapshotRefusal? Admit(MemberId receiver, SnapshotRequest request, out OutboundSnapshot? mine)
     {
         mine = null;
@@ -128,7 +139,8 @@ internal sealed class SnapshotSender(
         lock (gate)
         {
             OutboundSnapshot? before = outbound.Find(o => o.Receiver == receiver);
-            // Its last connection is dead, or it would not have made another; the thread there finds out in a moment.
+            // The receiver's previous connection is dead, or it would not have opened another. The thread of that
+            // connection will notice in a moment.
             for (int tries = 0; before is { Sending: true } && !closing && tries < 200; tries++)
             {
                 Monitor.Wait(gate, 10);
@@ -194,7 +206,10 @@ internal sealed class SnapshotSender(
         return null;
     }
 
-    /// <summary>True: the transfer is over, well or not, and the capture is not needed any more.</summary>
+    /// <summary>
+    /// Captures the state unless the transfer is resumed, and sends it. Returns true when the transfer has succeeded or
+    /// was refused, so that the capture is no longer needed.
+    /// </summary>
     private bool Give(BulkConnection connection, OutboundSnapshot mine, SnapshotRequest request)
     {
         bool resumed = mine.Captured is not null;
@@ -250,7 +265,8 @@ internal sealed class SnapshotSender(
             }
             catch (Exception e)
             {
-                // The state is damaged, or was taken back by compaction: whatever it is, nothing more comes from here.
+                // The state is damaged, or compaction has invalidated the capture. In either case nothing more can be
+                // sent.
                 log.LogError(
                     RaftEvents.SnapshotReadFailed,
                     e,
@@ -278,7 +294,7 @@ internal sealed class SnapshotSender(
         TransferPosition position = mine.Position;
         TransferCodec.Encode(connection.Begin(), new SnapshotEnd(position.Chunks, position.Bytes, position.Hash));
         connection.Send(FrameKind.SnapshotEnd);
-        // Until the receiver says so the last chunks may be lost with the connection.
+        // Until the receiver confirms the end, the last chunks may still be lost with the connection.
         (FrameKind kind, _) = connection.Receive(0);
         if (kind != FrameKind.SnapshotDone)
         {
@@ -302,7 +318,10 @@ internal sealed class SnapshotSender(
         return true;
     }
 
-    /// <summary>Asks the replica and waits. What comes too late is disposed of.</summary>
+    /// <summary>
+    /// Asks the replica for a capture, and waits for it. Returns null if none comes in time. A capture that arrives too
+    /// late is disposed of.
+    /// </summary>
     private CapturedSnapshot? Capture()
     {
         long until = now() + limits.CaptureTime;
@@ -356,8 +375,8 @@ internal sealed class SnapshotSender(
     }
 
     /// <summary>
-    /// The connection has ended. If the transfer has not, this thread waits for the receiver's next connection, which
-    /// takes the capture over, or for the capture's end.
+    /// Cleans up after a connection has ended. If the transfer is incomplete, this thread first waits until the
+    /// receiver's next connection takes the capture over, or until the capture expires.
     /// </summary>
     private void Leave(OutboundSnapshot mine, bool done)
     {
@@ -383,8 +402,8 @@ internal sealed class SnapshotSender(
     private bool IsIdle(OutboundSnapshot one) => !one.Sending && outbound.Contains(one);
 
     /// <summary>
-    /// Gives a capture back that is marked as this thread's. Without the lock: the machine may be in the middle of a
-    /// batch, and the loop must never wait for that.
+    /// Releases a capture that this thread has marked as its own. It disposes of the state outside the lock, because
+    /// the state machine may be in the middle of a batch, and the consensus loop must never wait for that.
     /// </summary>
     private void Drop(OutboundSnapshot one)
     {

@@ -1,38 +1,39 @@
 namespace Loom.Raft.Snapshots;
 
-/// <summary>
-/// Which member to ask for a snapshot next (S4): members of the same datacenter first, then the nearest by round trip.
-/// The leader is asked only when no other member can serve. A member that refused or failed is left alone for a while.
-/// One inbound transfer per datacenter: if two of its members fetch, the one with the lower id fetches from afar. The
-/// other waits for it, as long as it makes progress, and then copies locally. A member never waits for a higher id, so
-/// no two wait for each other.
-/// Time is an argument.
-/// </summary>
+/// <summary>Chooses the member to ask for a snapshot next (rule S4).</summary>
+/// <remarks>
+/// <para>Members of the same datacenter come first, and then the nearest by round trip. The leader is asked only when
+/// no other member can serve. A member that has refused or failed is skipped for a while.</para>
+/// <para>Only one transfer should enter a datacenter at a time. If two of its members need a snapshot, the one with the
+/// lower id downloads it from another datacenter. The other waits as long as that download makes progress, and then
+/// copies locally. A member never waits for a higher id, so no two members wait for each other.</para>
+/// <para>The class reads no clock: the time is an argument.</para>
+/// </remarks>
 internal sealed class SourceChoice(MemberId self)
 {
     private const long Second = 1_000_000_000;
 
     /// <summary>
-    /// How long a neighbour that fetches may stand still before it is waited for no more, and how long it is waited for
-    /// in all.
+    /// How long the download of a member in the same datacenter may make no progress before this member stops waiting
+    /// for it. <see cref="NeighbourLimit"/> bounds the whole wait.
     /// </summary>
     private const long StandstillLimit = 15 * Second;
     private const long NeighbourLimit = 300 * Second;
 
-    /// <summary>How long members that are merely busy keep the leader from being asked.</summary>
+    /// <summary>How long to wait for members that are merely busy, before the leader is asked instead.</summary>
     private const long LeaderTimeout = 30 * Second;
 
     private readonly SortedDictionary<MemberId, Experience> experiences = [];
     private long since = long.MinValue;
 
-    /// <summary>A new need: old grudges are forgotten.</summary>
+    /// <summary>Starts the search for a new snapshot, and forgets all earlier refusals and failures.</summary>
     public void Begin(long now)
     {
         experiences.Clear();
         since = now;
     }
 
-    /// <summary>The member to ask now, or null: ask again later.</summary>
+    /// <summary>Returns the member to ask now, or null if the caller should wait and try again.</summary>
     public MemberId? Next(long now, IReadOnlyList<SourceCandidate> candidates)
     {
         SourceCandidate[] there = [.. candidates.Where(c => c.Id != self && c.Connected)];
@@ -64,7 +65,10 @@ internal sealed class SourceChoice(MemberId self)
         return anotherWill || ready.Length == 0 ? null : ready[0].Id;
     }
 
-    /// <summary>For some seconds now, no connected member has a state to give, and none is getting one.</summary>
+    /// <summary>
+    /// Returns whether the search has lasted more than five seconds, and no connected member has a state to send or is
+    /// receiving one.
+    /// </summary>
     public bool IsExhausted(long now, IReadOnlyList<SourceCandidate> candidates) =>
         now - since > 5 * Second
         && candidates
@@ -75,7 +79,7 @@ internal sealed class SourceChoice(MemberId self)
                         or { Refused: RefusalReason.Fetching, Bytes: 0 }
             );
 
-    /// <summary>It said no.</summary>
+    /// <summary>Records a member's refusal. The reason decides how long that member is skipped.</summary>
     public void Refused(long now, MemberId source, SnapshotRefusal refusal)
     {
         Experience of = Of(source);
@@ -105,10 +109,13 @@ internal sealed class SourceChoice(MemberId self)
             };
     }
 
-    /// <summary>It could not be reached, or broke off too often.</summary>
+    /// <summary>
+    /// Records that a member could not be reached, or that its connections broke too often. It is skipped for 10
+    /// seconds.
+    /// </summary>
     public void Unreachable(long now, MemberId source) => Bar(source, now + 10 * Second);
 
-    /// <summary>What it sent is damaged: others first, for long.</summary>
+    /// <summary>Records that a member has sent damaged data. It is skipped for five minutes.</summary>
     public void Damaged(long now, MemberId source) => Bar(source, now + 300 * Second);
 
     private void Bar(MemberId source, long until)
@@ -141,7 +148,9 @@ internal sealed class SourceChoice(MemberId self)
 
         public RefusalReason Refused { get; set; }
 
-        /// <summary>Since when it says that it fetches a snapshot itself; 0: it never did.</summary>
+        /// <summary>
+        /// When the member first said that it is downloading a snapshot itself, or 0 if it never did.
+        /// </summary>
         public long FetchingSince { get; set; }
 
         public long Bytes { get; set; }

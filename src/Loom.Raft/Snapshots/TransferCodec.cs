@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// Bodies of the bulk channel's frames (docs/contribute/data-files.md):
+/// Encodes and decodes the bodies of the frames of a snapshot transfer (docs/contribute/data-files.md):
 /// <code>
 ///  SnapshotRequest  version u8 = 1 │ min index i64 │ resume u64 │ chunks i64 │ bytes i64 │ hash u128 │ cursor (u32 length, bytes)
 ///  SnapshotRefusal  reason u8 │ bytes i64 │ text (u32 length, UTF-8)
@@ -12,7 +12,8 @@ namespace Loom.Raft.Snapshots;
 ///  SnapshotEnd      chunks i64 │ bytes i64 │ hash u128
 ///  SnapshotDone     nothing
 /// </code>
-/// The frames carry version and checksum. Lengths are checked against what is there before anything is copied.
+/// The enclosing frames carry a version and a checksum. Each length is checked against the remaining bytes before
+/// anything is copied.
 /// </summary>
 internal static class TransferCodec
 {
@@ -29,7 +30,7 @@ internal static class TransferCodec
         writer.Blob(request.Position.Cursor.Span);
     }
 
-    /// <exception cref="WireException">Not a request.</exception>
+    /// <exception cref="WireException">The bytes are not a valid request.</exception>
     public static SnapshotRequest DecodeRequest(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -57,7 +58,7 @@ internal static class TransferCodec
         writer.Text(refusal.Text.Length <= 1000 ? refusal.Text : refusal.Text[..1000]);
     }
 
-    /// <exception cref="WireException">Not a refusal.</exception>
+    /// <exception cref="WireException">The bytes are not a valid refusal.</exception>
     public static SnapshotRefusal DecodeRefusal(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -78,7 +79,7 @@ internal static class TransferCodec
         writer.Blob(offer.Manifest.Span);
     }
 
-    /// <exception cref="WireException">Not an offer.</exception>
+    /// <exception cref="WireException">The bytes are not a valid offer.</exception>
     public static SnapshotOffer DecodeOffer(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -96,9 +97,10 @@ internal static class TransferCodec
     }
 
     /// <summary>
-    /// The number of the chunk, and its parts where they lie in <paramref name="body"/>: nothing is copied.
+    /// Returns the number of a chunk and its content. Nothing is copied, so the chunk refers to the memory of
+    /// <paramref name="body"/>.
     /// </summary>
-    /// <exception cref="WireException">Not a chunk.</exception>
+    /// <exception cref="WireException">The bytes are not a valid chunk.</exception>
     public static (long Number, StateChunk Chunk) DecodeChunk(ReadOnlyMemory<byte> body)
     {
         WireReader reader = new(body.Span);
@@ -115,7 +117,7 @@ internal static class TransferCodec
         BinaryPrimitives.WriteUInt128LittleEndian(writer.Reserve(16), end.Hash);
     }
 
-    /// <exception cref="WireException">Not an end.</exception>
+    /// <exception cref="WireException">The bytes are not a valid end of a snapshot.</exception>
     public static SnapshotEnd DecodeEnd(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);

@@ -1,55 +1,62 @@
 namespace Loom.Raft.Snapshots;
 
-/// <summary>First message of a bulk channel, from the receiver: what it needs.</summary>
-/// <param name="MinIndex">The snapshot must stand here or later (S4).</param>
-/// <param name="Resume">Id of the manifest whose chunks it already has some of, or 0: a new capture.</param>
-/// <param name="Position">Up to where it has them.</param>
+/// <summary>The first message of a transfer, in which the receiver says which snapshot it needs.</summary>
+/// <param name="MinIndex">The lowest index that the snapshot must reach (rule S4).</param>
+/// <param name="Resume">The id of the manifest whose transfer is to be resumed, or 0 to ask for a new capture.</param>
+/// <param name="Position">The position up to which the receiver already has the chunks.</param>
 internal sealed record SnapshotRequest(long MinIndex, ulong Resume, TransferPosition Position);
 
-/// <summary>The source gives nothing, or nothing more.</summary>
-/// <param name="Reason">Why.</param>
-/// <param name="Text">In words, for the log.</param>
-/// <param name="Bytes">With <see cref="RefusalReason.Fetching"/>: how much of its own snapshot the source has, so that
-/// who waits for it sees it come on.</param>
+/// <summary>The message with which a source refuses a transfer, or aborts one that is under way.</summary>
+/// <param name="Reason">Why the source refuses.</param>
+/// <param name="Text">The reason in words, for the log.</param>
+/// <param name="Bytes">With <see cref="RefusalReason.Fetching"/>, how much of its own snapshot the source has
+/// downloaded, so that a member that waits for it can see the progress.</param>
 internal sealed record SnapshotRefusal(RefusalReason Reason, string Text, long Bytes = 0);
 
-/// <summary>Why a source refuses. Values are on the wire: never renumber.</summary>
+/// <summary>
+/// Why a source refuses to send a snapshot. The numbers are sent between members, so never change them.
+/// </summary>
 internal enum RefusalReason : byte
 {
-    /// <summary>It serves as many as it may (S4).</summary>
+    /// <summary>The source already serves as many receivers as it may (rule S4).</summary>
     Busy = 1,
 
     /// <summary>
-    /// It needs a snapshot itself, and is getting one: one that stands in the same datacenter is asked again later
-    /// (S4).
+    /// The source is downloading a snapshot itself. If it is in the receiver's datacenter, the receiver asks it again
+    /// later (rule S4).
     /// </summary>
     Fetching = 2,
 
-    /// <summary>Its state is older than what is needed (S4).</summary>
+    /// <summary>The source's state is older than the receiver needs (rule S4).</summary>
     TooOld = 3,
 
-    /// <summary>It has failed, or its state is damaged.</summary>
+    /// <summary>The source has failed, or its state is damaged.</summary>
     Failed = 4,
 
-    /// <summary>It does not have the capture that should be resumed, or not up to that position: start anew.</summary>
+    /// <summary>
+    /// The source no longer has the capture that is to be resumed, or does not know that position. The receiver must
+    /// start over.
+    /// </summary>
     Unknown = 5,
 
-    /// <summary>The capture has been held for as long as one may be (S4): start anew.</summary>
+    /// <summary>The source has held the capture for the maximum time (rule S4). The receiver must start over.</summary>
     Expired = 6,
 
-    /// <summary>It is closing, or has not formed.</summary>
+    /// <summary>The source is closing, or has not formed its cluster yet.</summary>
     Closing = 7,
 }
 
-/// <summary>The source's response when it gives: chunks follow.</summary>
-/// <param name="EstimatedBytes">Roughly how many bytes of state there are in all.</param>
-/// <param name="Manifest">Encoded manifest; empty when a transfer goes on: the receiver has it.</param>
+/// <summary>The message with which a source accepts a request. The chunks follow it.</summary>
+/// <param name="EstimatedBytes">The approximate size of the whole state.</param>
+/// <param name="Manifest">The encoded manifest. It is empty if a transfer is resumed, because the receiver already has
+/// it.</param>
 internal sealed record SnapshotOffer(long EstimatedBytes, ReadOnlyMemory<byte> Manifest);
 
 /// <summary>
-/// After the last chunk, from the source; the receiver responds with an empty SnapshotDone when it has the same.
+/// The message that the source sends after the last chunk. If the receiver has counted the same, it responds with an
+/// empty SnapshotDone frame.
 /// </summary>
-/// <param name="Chunks">How many there were.</param>
-/// <param name="Bytes">How many bytes of state in them.</param>
-/// <param name="Hash">Over all of them (<see cref="TransferPosition"/>).</param>
+/// <param name="Chunks">The number of chunks that were sent.</param>
+/// <param name="Bytes">The number of bytes of state in those chunks.</param>
+/// <param name="Hash">The hash of all chunks (see <see cref="TransferPosition"/>).</param>
 internal readonly record struct SnapshotEnd(long Chunks, long Bytes, UInt128 Hash);

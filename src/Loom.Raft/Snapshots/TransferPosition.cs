@@ -4,20 +4,21 @@ using System.IO.Hashing;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// How far a transfer has come, on either side: both fold every chunk into the same hash, so that two equal positions
-/// mean equal bytes up to there, and a transfer that is resumed, or ends, is checked as a whole and not only piece by
-/// piece (S4).
+/// How far a snapshot transfer has come. The source and the receiver both fold every chunk into a running hash, so
+/// equal positions mean equal bytes up to there. When a transfer resumes or ends, it is thus verified as a whole, and
+/// not only chunk by chunk (rule S4).
 /// </summary>
-/// <param name="Chunks">How many.</param>
-/// <param name="Bytes">How many bytes of state are in them.</param>
-/// <param name="Hash">H(hash before, cursor, bytes) of the last one.</param>
-/// <param name="Cursor">Where the last one ends; empty: before the first.</param>
+/// <param name="Chunks">The number of chunks so far.</param>
+/// <param name="Bytes">The number of bytes of state in those chunks.</param>
+/// <param name="Hash">The hash of the previous hash, the last chunk's cursor, and its bytes.</param>
+/// <param name="Cursor">The state machine's mark of where the last chunk ends. It is empty before the first
+/// chunk.</param>
 internal sealed record TransferPosition(long Chunks, long Bytes, UInt128 Hash, ReadOnlyMemory<byte> Cursor)
 {
-    /// <summary>Before the first chunk.</summary>
+    /// <summary>The position before the first chunk.</summary>
     public static readonly TransferPosition Start = new(0, 0, 0, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>The position behind one more chunk; keeps a copy of its cursor.</summary>
+    /// <summary>Returns the position after one more chunk. It holds a copy of the chunk's cursor.</summary>
     public TransferPosition After(StateChunk chunk)
     {
         Span<byte> prefix = stackalloc byte[20];
@@ -35,7 +36,7 @@ internal sealed record TransferPosition(long Chunks, long Bytes, UInt128 Hash, R
         );
     }
 
-    /// <summary>The same place, reached by the same bytes.</summary>
+    /// <summary>Returns whether both positions are at the same place, and were reached by the same bytes.</summary>
     public bool IsSame(TransferPosition other) =>
         Chunks == other.Chunks
         && Bytes == other.Bytes

@@ -1,14 +1,16 @@
 namespace Loom.Raft;
 
-/// <summary>An entry that the machine must apply.</summary>
-/// <param name="Index">Its index. It grows strictly, but for writes that share an entry (<see cref="Part"/>).</param>
-/// <param name="Term">Its term.</param>
-/// <param name="ClusterTime">Cluster time, ns since formation: the only clock that apply may read.</param>
-/// <param name="Kind">Command: no other kind is the machine's yet.</param>
-/// <param name="Payload">The application's bytes, checksum verified. Valid as long as referenced; never
-/// changed.</param>
-/// <param name="WantsResult">A caller on this replica waits, so fill <see cref="ApplyResult.Result"/>. Must not
-/// influence the state.</param>
+/// <summary>A committed write that the state machine must apply.</summary>
+/// <param name="Index">The index of the log entry. It grows from one write to the next, except that writes which share
+/// an entry have the same index.</param>
+/// <param name="Term">The term of the log entry.</param>
+/// <param name="ClusterTime">The time that the leader wrote into the entry, in ns since the cluster was formed. It is
+/// the only clock that apply may read.</param>
+/// <param name="Kind">The kind of the entry. So far the state machine gets only commands.</param>
+/// <param name="Payload">The application's bytes, whose checksum has been verified. They never change, and stay valid
+/// for as long as they are referenced.</param>
+/// <param name="WantsResult">True if a caller on this replica waits, so that <see cref="ApplyResult.Result"/> must be
+/// filled. It differs between replicas, so it must not influence the state.</param>
 public readonly record struct CommittedEntry(
     long Index,
     long Term,
@@ -18,6 +20,8 @@ public readonly record struct CommittedEntry(
     bool WantsResult
 )
 {
-    /// <summary>0: it is the whole entry. Else it is one write of a shared entry, and this is its number, from 1 on (P7).</summary>
+    /// <summary>
+    /// The number of this write in a shared entry, from 1 on, or 0 if the write has its entry to itself (rule P7).
+    /// </summary>
     internal int Part { get; init; }
 }

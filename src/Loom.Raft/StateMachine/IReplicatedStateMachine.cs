@@ -1,58 +1,71 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// The port between consensus and what committed bytes mean. Loom.Raft calls it, always from one thread at a time (the
-/// applier's), in log order.
-/// An exception out of any member means that this replica is broken: it stops and serves nothing more. Refusals
-/// are outcomes.
+/// The application's side of a replica: it gives committed bytes their meaning, and keeps the resulting state.
 /// </summary>
+/// <remarks>
+/// <para>Loom.Raft calls it in log order from the applier's thread, one call at a time, unless a method says
+/// otherwise.</para>
+/// <para>An exception from any method means that this replica is broken, so it stops and serves nothing more. To refuse
+/// a write, return an outcome that says so.</para>
+/// </remarks>
 public interface IReplicatedStateMachine
 {
     /// <summary>
-    /// Called once, before any thread of the replica runs. Opens the newest whole checkpoint (a
-    /// bad one falls back to the one before it) and returns what it holds;
-    /// null: the state is empty and the log is replayed from its start. Finishes or discards an installation that a
-    /// crash interrupted (<see cref="StateOrigin.LogBase"/>).
+    /// Opens the state at its newest intact checkpoint, or at the one before if the newest is damaged. It is called
+    /// once, before any thread of the replica runs.
     /// </summary>
-    /// <exception cref="SnapshotNeededException">What is there cannot be used and the log does not reach back far
-    /// enough to do without it. Nothing was changed.</exception>
-    /// <exception cref="RaftException">Corruption or CannotOpen: it belongs to another cluster or member, or to a newer
-    /// version.</exception>
+    /// <remarks>
+    /// It also finishes or discards an installation that a crash has interrupted (see
+    /// <see cref="StateOrigin.LogBase"/>).
+    /// </remarks>
+    /// <returns>The checkpoint that was opened, or null if the state is empty and the whole log must be
+    /// replayed.</returns>
+    /// <exception cref="SnapshotNeededException">The stored state cannot be used, and the log does not reach back far
+    /// enough to rebuild it. Nothing was changed.</exception>
+    /// <exception cref="RaftException">The code is Corruption or CannotOpen, because the state belongs to another
+    /// cluster or member, or a newer version wrote it.</exception>
     StateCheckpoint? Open(StateOrigin origin);
 
     /// <summary>
-    /// The index of the newest intact checkpoint on the disk. It is asked before <see cref="Open"/>, when the log is
-    /// damaged, and must change nothing. The member can do without entries up to there. Default 0: it needs each entry.
+    /// Returns the index of the newest intact checkpoint on disk, and changes nothing. It is called before
+    /// <see cref="Open"/> when the log is damaged, because the member can do without the entries up to that index. The
+    /// default is 0, which means that every entry is needed.
     /// </summary>
     long FindCheckpoint() => 0;
 
     /// <summary>
-    /// Applies a batch of committed entries: decides, installs and publishes all of them before it returns. A pure
-    /// function of (state, entries): the same on every replica.
-    /// Fills one <see cref="ApplyResult"/> per entry. Nothing needs to be durable on return: the log holds the entries.
-    /// Entries that need no apply (no-ops, configurations, repeats of a session) are not in the batch, so indexes may
-    /// skip.
+    /// Applies a batch of committed entries, and fills one <see cref="ApplyResult"/> for each. All their changes must
+    /// be visible to readers when it returns.
     /// </summary>
+    /// <remarks>
+    /// <para>The new state and the outcomes must depend only on the old state and the entries, so that they are the
+    /// same on every replica. Nothing needs to be durable on return, because the log holds the entries.</para>
+    /// <para>Indexes may skip, because the batch leaves out no-ops, configurations, and retries of writes that were
+    /// already applied.</para>
+    /// </remarks>
     void ApplyBatch(ReadOnlySpan<CommittedEntry> entries, Span<ApplyResult> results);
 
-    /// <summary>Whether <see cref="ObserveMembers"/> is called. Default false.</summary>
+    /// <summary>True if the state machine wants calls of <see cref="ObserveMembers"/>. The default is false.</summary>
     bool ObservesMembers => false;
 
     /// <summary>
-    /// Tells of a committed configuration, in the order of the log, between two batches. A replay tells it again. It
-    /// must not change the state: members that do not observe must come to the same one.
+    /// Reports a committed configuration, in log order and between two batches. A replay reports it again. It must not
+    /// change the state, because members that do not observe must reach the same state.
     /// </summary>
-    /// <param name="index">Index of its entry.</param>
-    /// <param name="clusterTime">Cluster time of its entry, ns.</param>
+    /// <param name="index">The index of the configuration's entry.</param>
+    /// <param name="clusterTime">The cluster time in that entry, in ns.</param>
     /// <param name="members">The configuration.</param>
     void ObserveMembers(long index, long clusterTime, Configuration members) { }
 
     /// <summary>
-    /// Asked on the applier's thread before entries are applied, with the payloads of all of them, repeats included:
-    /// takes the space that applying them may need. False: there is none, for the reason given; nothing is applied, and
-    /// it is asked again a tenth of a second later (apply stops before the disk is full, not in the middle of an
-    /// entry).
+    /// Reserves the disk space that the next entries may need, so that apply pauses before the disk is full, and not in
+    /// the middle of an entry. It is called on the applier's thread before they are applied.
     /// </summary>
+    /// <param name="payloads">The payloads of all those entries, including retries that will be skipped.</param>
+    /// <param name="obstacle">The reason why the entries cannot be applied now, or null.</param>
+    /// <returns>False if the entries must wait. Nothing is applied then, and the call is repeated a tenth of a second
+    /// later.</returns>
     bool TryReserve(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
     {
         obstacle = null;
@@ -60,60 +73,71 @@ public interface IReplicatedStateMachine
     }
 
     /// <summary>
-    /// The last <see cref="TryReserve"/> failed because the state has lost data that the entries need. The replica then
-    /// also asks for the snapshot of a member that has applied them. It keeps its own state until that has come. Default false.
+    /// True if the last <see cref="TryReserve"/> failed because the state has lost data that the entries need. The
+    /// replica then also asks for the snapshot of a member that has applied them, and keeps its own state until that
+    /// has arrived. The default is false.
     /// </summary>
     bool LacksData => false;
 
-    /// <summary>What a payload asks for, in a few words: for the log line of an entry that took long.</summary>
+    /// <summary>
+    /// Returns a few words on what a payload asks for. They go into the log message about an entry that was slow to
+    /// apply.
+    /// </summary>
     string Describe(ReadOnlySpan<byte> payload) => "an entry";
 
     /// <summary>
-    /// Begins a checkpoint of the state as it is now, between two batches; returns at once, and what is applied
-    /// afterwards is not in it. False: one is under way already.
-    /// <paramref name="completed"/> is called once, from any thread: with null when the checkpoint is durable and the
-    /// one before it is still usable, else with the error, after which this replica fails itself; unless it is a
-    /// <see cref="RaftException"/> with NoSpace: then everything is as before, and the next checkpoint will hold what
-    /// this one would have. Must only signal.
+    /// Starts a checkpoint of the current state, and returns at once. It is called between two batches, and the
+    /// checkpoint must not contain what is applied afterwards.
     /// </summary>
+    /// <param name="at">The position of the current state, which must be stored with the checkpoint.</param>
+    /// <param name="completed">Must be called once, from any thread, and only signals. Pass null when the checkpoint is
+    /// durable and the one before it is still usable. Otherwise pass the error, which stops this replica. The exception
+    /// is a <see cref="RaftException"/> with the code NoSpace: then all must be as before, and the next checkpoint will
+    /// hold what this one would have.</param>
+    /// <returns>False if another checkpoint is still under way.</returns>
     bool BeginCheckpoint(StatePosition at, Action<Exception?> completed);
 
     /// <summary>
-    /// A checkpoint would be worth it although nothing was applied since the last: it gives disk space back. Asked by
-    /// the applier's thread about once a second. If it throws, this replica fails.
+    /// True if a checkpoint would free disk space, even though nothing was applied since the last one. The applier's
+    /// thread reads it about once a second. If it throws, this replica fails.
     /// </summary>
     bool WantsCheckpoint => false;
 
     /// <summary>
-    /// Captures the state as it is now, between two batches: cheap, and what is applied or compacted afterwards
-    /// does not change it. It is read from another thread while applying goes on.
+    /// Returns a snapshot of the current state. It is called between two batches, and must be cheap. Another thread
+    /// reads the snapshot while apply goes on, so later writes and compactions must not change it.
     /// </summary>
     IStateSnapshot CaptureSnapshot(StatePosition at);
 
     /// <summary>
-    /// Begins to collect a state beside the present one, in files of its own. Not on the applier's thread; one at
-    /// a time; the present state goes on serving. <paramref name="header"/>: <see cref="IStateSnapshot.Header"/>.
+    /// Starts to receive another member's snapshot into files of its own, while the present state goes on serving. It
+    /// is not called on the applier's thread, and only one installation runs at a time.
     /// </summary>
+    /// <param name="at">The position of the snapshot.</param>
+    /// <param name="header">The snapshot's <see cref="IStateSnapshot.Header"/>.</param>
     /// <exception cref="RaftException">The header is of a version that this build does not know, or there is no
     /// space.</exception>
     IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header);
 
     /// <summary>
-    /// Replaces the whole state by a completed installation, durable on return; the old one is deleted. Between two
-    /// batches, after the log's base record is flushed:
-    /// a crash before this call is finished by the next <see cref="Open"/>.
+    /// Replaces the whole state with a completed installation, and deletes the old state. The change must be durable on
+    /// return.
     /// </summary>
+    /// <remarks>
+    /// It is called between two batches, after the log has flushed the record that it now starts at the snapshot. If
+    /// the process crashes between that flush and this call, the next <see cref="Open"/> must finish the switch.
+    /// </remarks>
     void Switch(IStateInstallation installation);
 
     /// <summary>
-    /// The state here is wrong: from now on no read of it is served and no checkpoint of it is opened again, until
-    /// a <see cref="Switch"/> replaces it. Durable on return. Any thread.
+    /// Marks this replica's state as wrong. Until a <see cref="Switch"/> replaces it, no read of it may be served, and
+    /// no checkpoint of it may be opened again. The mark must be durable on return. Any thread may call this method.
     /// </summary>
     void Condemn();
 
     /// <summary>
-    /// Called once, last. What it throws says that something of it may still write in the data directory, which stays
-    /// locked then until the process ends.
+    /// Closes the state machine. It is called once, as the last call. An exception means that something may still write
+    /// to the data directory, which then stays locked until the process ends.
     /// </summary>
     void Close();
 }

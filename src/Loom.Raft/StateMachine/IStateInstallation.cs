@@ -1,22 +1,24 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// A state that is being collected beside the present one. One thread at a time. Disposed without a switch it is
-/// deleted.
+/// Receives a snapshot chunk by chunk, and stores it beside the present state. Only one thread uses it at a time. If it
+/// is disposed before the state machine has switched to it, its data is deleted.
 /// </summary>
 public interface IStateInstallation : IDisposable
 {
-    /// <summary>Where the state will stand.</summary>
+    /// <summary>The position in the log that the state will have after the switch.</summary>
     StatePosition At { get; }
 
-    /// <summary>Takes the next chunk. Its memory is the caller's, and is used again after the call.</summary>
-    /// <exception cref="RaftException">Corruption: the chunk is damaged; what was taken before stays.</exception>
+    /// <summary>Stores the next chunk. The caller reuses the chunk's memory after the call.</summary>
+    /// <exception cref="RaftException">The code is Corruption, because the chunk is damaged. The earlier chunks are
+    /// kept.</exception>
     void Write(StateChunk chunk);
 
     /// <summary>
-    /// All chunks are in: verifies the whole (counts and content hash of the header) and makes it durable beside the
-    /// present state, which goes on serving.
+    /// Verifies after the last chunk that the counts and the content hash match the header, and makes the new state
+    /// durable. The present state goes on serving.
     /// </summary>
-    /// <exception cref="RaftException">Corruption: it is not whole.</exception>
+    /// <exception cref="RaftException">The code is Corruption, because the received state is incomplete or differs from
+    /// its header.</exception>
     void Complete();
 }

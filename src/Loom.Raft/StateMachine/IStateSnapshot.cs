@@ -1,29 +1,32 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// A consistent state of the machine, to be read while the machine goes on. Read by one thread at a time. It holds
-/// resources (memory that compaction cannot free): dispose it.
-/// A reader can go on after any cursor that this capture has given, also in another connection.
+/// A consistent view of the state at one index, which can be read in chunks while the state machine goes on.
 /// </summary>
+/// <remarks>
+/// Only one thread reads it at a time. A reader can resume after any cursor that this snapshot has returned, also over
+/// another connection. Dispose of it, because it holds memory that compaction cannot free.
+/// </remarks>
 public interface IStateSnapshot : IDisposable
 {
-    /// <summary>Where it stands.</summary>
+    /// <summary>The position in the log at which the snapshot was taken.</summary>
     StatePosition At { get; }
 
     /// <summary>
-    /// The application's own description (revision, compacted revision, counts, …), with a version in front. The reader
-    /// asks for it, on its own thread, so it may be made only then.
+    /// The application's own description of the snapshot, such as its revisions and counts, with a format version in
+    /// front. The reader asks for it on its own thread, so it may be computed only then.
     /// </summary>
     ReadOnlyMemory<byte> Header { get; }
 
-    /// <summary>Roughly how many bytes of chunks there are in all, for progress.</summary>
+    /// <summary>Roughly the total size of all chunks, for reports of progress.</summary>
     long EstimatedBytes { get; }
 
     /// <summary>
-    /// The chunk that follows a cursor; null: the end. An empty cursor stands before the first one. About
-    /// <paramref name="maxBytes"/> at most, unless one record is larger. The next call may use its memory again.
+    /// Returns the chunk that follows a cursor, or null at the end. The next call may reuse the chunk's memory.
     /// </summary>
-    /// <exception cref="RaftException">Corruption: a record here is damaged; another member must be the
-    /// source.</exception>
+    /// <param name="after">The cursor of the previous chunk, or an empty one to read the first chunk.</param>
+    /// <param name="maxBytes">The approximate max size of the chunk. A single record may be larger.</param>
+    /// <exception cref="RaftException">The code is Corruption, because a record on this member is damaged. Another
+    /// member must supply the snapshot.</exception>
     StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes);
 }

@@ -1,7 +1,7 @@
 namespace Loom.Raft;
 
-/// <summary>What an opened machine holds.</summary>
-/// <param name="At">The state that was opened.</param>
-/// <param name="PreviousIndex">Index of the checkpoint before it, to which the member may have to fall back: the log is
-/// cut only below it. 0: there is none.</param>
+/// <summary>Describes the checkpoint that a state machine has opened.</summary>
+/// <param name="At">The position of the opened state.</param>
+/// <param name="PreviousIndex">The index of the checkpoint before it, or 0 if there is none. The log is kept from there
+/// on, because the member may have to fall back to that checkpoint.</param>
 public sealed record StateCheckpoint(StatePosition At, long PreviousIndex);

@@ -1,17 +1,16 @@
 namespace Loom.Raft;
 
-/// <summary>Whose state is opened, and how far back the log reaches.</summary>
-/// <param name="ClusterId">State of another cluster or member is refused by name.</param>
-/// <param name="Member">This member.</param>
-/// <param name="LogBase">
-/// Index before the first entry of the log. A whole installation whose index is this and which is newer than the newest
-/// checkpoint was interrupted after the log's base record had been flushed: it is finished. Any other installation that
-/// was not switched to is deleted.
-/// </param>
-/// <param name="LogLast">Index of the last entry of the log: a checkpoint beyond it shows that the log lost its tail,
-/// so the member is damaged.</param>
-/// <param name="StartOver">Gives up whatever is there and opens an empty state, because a snapshot will replace it:
-/// only after <see cref="SnapshotNeededException"/>.</param>
+/// <summary>Tells a state machine which member it is opened for, and which entries that member's log has.</summary>
+/// <param name="ClusterId">The id of the cluster. The state of another cluster or member must be refused, with an error
+/// that names it.</param>
+/// <param name="Member">The id of this member.</param>
+/// <param name="LogBase">The index before the first entry of the log. A complete installation at this index that is
+/// newer than the newest checkpoint was interrupted just before its switch, and must be finished. Any other
+/// installation that was not switched to must be deleted.</param>
+/// <param name="LogLast">The index of the last entry of the log. A checkpoint beyond it shows that the log has lost its
+/// end, so the member is damaged.</param>
+/// <param name="StartOver">True to discard the stored state and open an empty one, because a snapshot will replace it.
+/// It is set only after a <see cref="SnapshotNeededException"/>.</param>
 public readonly record struct StateOrigin(
     ulong ClusterId,
     MemberId Member,

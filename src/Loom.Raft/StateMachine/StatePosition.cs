@@ -1,8 +1,11 @@
 namespace Loom.Raft;
 
-/// <summary>Where in the log a state stands, and what Raft keeps beside the application's state.</summary>
-/// <param name="Index">Index of the last entry that is in it.</param>
-/// <param name="Term">Term of that entry.</param>
-/// <param name="Section">Opaque bytes of Raft (sessions, apply hash, cluster time): kept with the state and given back,
-/// checksummed, never looked into.</param>
+/// <summary>
+/// Says up to which log entry a state reaches, and carries the data that Loom.Raft needs to have saved with that state.
+/// </summary>
+/// <param name="Index">The index of the last entry that the state contains.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Section">Loom.Raft's own data, such as its sessions, the apply hash and the cluster time. The state
+/// machine must store these bytes with the state, under a checksum, and return them unchanged. It never interprets
+/// them.</param>
 public readonly record struct StatePosition(long Index, long Term, ReadOnlyMemory<byte> Section);

@@ -4,7 +4,9 @@ using Loom.Platform.Tls;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>Dials single addresses for a caller that is no member. Safe from any thread. Each wait is bounded.</summary>
+/// <summary>
+/// Connects to single addresses for a caller that is not a member. Any thread may use it, and each wait has a timeout.
+/// </summary>
 internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Func<long> now)
 {
     private const int MostResolving = 8;
@@ -13,8 +15,10 @@ internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Fu
     private volatile bool isClosed;
     private int resolving;
 
-    /// <summary>A name is resolved on a thread of its own. A resolver that hangs must not hold up the next address.</summary>
-    /// <exception cref="IOException">The name has no address now.</exception>
+    /// <summary>
+    /// Resolves a host name on a thread of its own, so that a resolver that hangs does not delay the next address.
+    /// </summary>
+    /// <exception cref="IOException">The name could not be resolved in time.</exception>
     public IPEndPoint[] Resolve(PeerAddress address)
     {
         if (IPAddress.TryParse(address.Host, out _))
@@ -50,7 +54,10 @@ internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Fu
         }
     }
 
-    /// <summary>Exchanges the hellos, and calls <paramref name="then"/>. If that throws, the connection is closed.</summary>
+    /// <summary>
+    /// Connects, performs the handshake, and calls <paramref name="then"/> with the connection. If that throws, the
+    /// connection is closed.
+    /// </summary>
     public T Greet<T>(PeerAddress address, IPEndPoint at, PeerHello hello, Func<BulkConnection, HelloResponse, T> then)
     {
         Socket? socket = null;
@@ -79,7 +86,7 @@ internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Fu
         }
     }
 
-    /// <summary>Ends what is being dialled. Nothing is dialled afterwards.</summary>
+    /// <summary>Aborts the connections that are being made, and refuses new ones.</summary>
     public void Close()
     {
         lock (dialling)

@@ -1,10 +1,11 @@
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Copies the bodies of one message into new arrays, which are never reused (L10). Small bodies share an array that
-/// stays off the large object heap. An array there would bring a full collection of the application's heap nearer.
+/// Copies the bodies of a received message into new arrays, which are never reused (rule L10). Small bodies share an
+/// array that is small enough to stay off the large object heap, because allocations there bring a full collection of
+/// the application's heap nearer.
 /// </summary>
-/// <param name="bytes">Of all bodies together, as the message's own length shows it.</param>
+/// <param name="bytes">The total size of the bodies, as computed from the length of the message.</param>
 internal ref struct BodyArrays(int bytes)
 {
     private const int MaxSharedBytes = 64 << 10;
@@ -12,6 +13,7 @@ internal ref struct BodyArrays(int bytes)
     private int left = bytes;
     private Memory<byte> free;
 
+    /// <summary>Returns a copy of the next body.</summary>
     /// <exception cref="WireException">The bodies are longer than their message.</exception>
     public ReadOnlyMemory<byte> Copy(scoped ReadOnlySpan<byte> body)
     {
@@ -22,7 +24,7 @@ internal ref struct BodyArrays(int bytes)
 
         if (body.Length > free.Length)
         {
-            // Room for whole bodies of this size only: those of one message are often alike.
+            // Size the array as a multiple of this body, because the bodies of one message often have the same size.
             int room = Math.Max(1, MaxSharedBytes / body.Length) * body.Length;
             free = GC.AllocateUninitializedArray<byte>(Math.Min(room, left));
         }

@@ -3,14 +3,17 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// A log for lines that others cause: members, and strangers who reach the peer port. Whatever they send, a line has a
-/// limit and no control characters, and after a number of lines at once there is one in a while, which says how many
-/// were left out. Debug lines are asked for by an operator: they are cut and not counted.
+/// A logger for lines that remote parties can cause, whether members or strangers at the peer port. It keeps them from
+/// flooding or forging the log.
 /// </summary>
-/// <param name="log">Where the lines go.</param>
-/// <param name="now">Monotonic ns.</param>
-/// <param name="burst">Lines at once.</param>
-/// <param name="pause">ns until there is room for one more.</param>
+/// <remarks>
+/// Each line has a max length and no control characters. After a burst of lines, only one passes in each pause, and it
+/// says how many were left out. Debug lines are shortened but not counted, because an operator has asked for them.
+/// </remarks>
+/// <param name="log">The logger that receives the lines.</param>
+/// <param name="now">Returns the monotonic time, in nanoseconds.</param>
+/// <param name="burst">The number of lines that may pass at once.</param>
+/// <param name="pause">The time after which one more line may pass, in nanoseconds.</param>
 internal sealed class BoundedLog(ILogger log, Func<long> now, int burst, long pause) : ILogger
 {
     private const int MaxLength = 1000;
@@ -42,7 +45,7 @@ internal sealed class BoundedLog(ILogger log, Func<long> now, int burst, long pa
         {
             line += $" ({missing} such lines were left out before this one)";
         }
-        // The text alone: the values in the state are the senders' own.
+        // Pass on only the cleaned text, because the values in the state come from the sender.
         log.Log(logLevel, eventId, line, exception, static (text, _) => text);
     }
 
@@ -59,7 +62,8 @@ internal sealed class BoundedLog(ILogger log, Func<long> now, int burst, long pa
     }
 
     /// <summary>
-    /// Line and paragraph separators, and marks that turn the direction of text, forge lines as control characters do.
+    /// Returns false for control characters, and for line separators, paragraph separators and marks of text direction,
+    /// which can forge lines in the same way.
     /// </summary>
     private static bool IsHarmless(char c) =>
         char.GetUnicodeCategory(c)
@@ -70,7 +74,10 @@ internal sealed class BoundedLog(ILogger log, Func<long> now, int burst, long pa
                 or System.Globalization.UnicodeCategory.ParagraphSeparator
             );
 
-    /// <summary><c>spent</c> is when the room of the lines so far has come back.</summary>
+    /// <summary>
+    /// Returns whether a line may pass now, and how many were left out before it. The field <c>spent</c> is the time at
+    /// which the whole burst is available again.
+    /// </summary>
     private bool TryTake(out long missing)
     {
         lock (gate)

@@ -3,13 +3,16 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// An accepted or dialled bulk channel (N2): a blocking socket (N1), used on the caller's thread. It carries one message
-/// at a time in each direction, in frames. A message that does not fit into one frame travels as chunks, like on the
-/// other channels, but nothing passes between them.
-/// A sender that is faster than the peer reads waits in <see cref="Send"/>: nothing is queued here.
-/// One thread at a time uses it. Only <see cref="Dispose"/> may come from another thread, and it ends the first one's
-/// wait.
+/// A connection for snapshots and requests, which its owner reads and writes with blocking calls on its own thread
+/// (rules N1 and N2).
 /// </summary>
+/// <remarks>
+/// <para>It carries one message at a time in each direction. A message that does not fit into one frame travels in
+/// chunks, as on the other channels, but nothing passes between the chunks. Nothing is queued, so a sender that is
+/// faster than its peer waits in <see cref="Send"/>.</para>
+/// <para>One thread at a time uses it. Only <see cref="Dispose"/> may be called from another thread, and it ends the
+/// first thread's wait.</para>
+/// </remarks>
 internal sealed class BulkConnection : IDisposable
 {
     private readonly ChannelWire wire;
@@ -17,10 +20,11 @@ internal sealed class BulkConnection : IDisposable
     private readonly WireWriter piece = new(Frame.HeaderSize + Frame.MaxBody);
     private readonly FrameReader frames = FrameReader.OfBulk();
 
-    /// <param name="wire">Behind its handshake.</param>
-    /// <param name="peer">Who stands at the other end.</param>
-    /// <param name="silenceLimit">ns: a wait for bytes, or for room to send, that takes longer ends the
-    /// connection.</param>
+    /// <summary>Wraps a connection whose handshake is complete.</summary>
+    /// <param name="wire">The connection.</param>
+    /// <param name="peer">The member at the other end.</param>
+    /// <param name="silenceLimit">The time after which a wait to receive or to send ends the connection, in
+    /// nanoseconds.</param>
     public BulkConnection(ChannelWire wire, MemberId peer, long silenceLimit)
     {
         this.wire = wire;
@@ -30,10 +34,10 @@ internal sealed class BulkConnection : IDisposable
 
     public MemberId Peer { get; }
 
-    /// <summary>From now on a wait for bytes that takes longer (ns) ends the connection.</summary>
+    /// <summary>Changes the time after which a wait to receive ends the connection, in nanoseconds.</summary>
     public void LimitSilence(long silence) => wire.Socket.ReceiveTimeout = (int)(silence / 1_000_000);
 
-    /// <summary>A writer for the next message's body; <see cref="Send"/> sends it.</summary>
+    /// <summary>Returns the writer for the body of the next message, which <see cref="Send"/> then sends.</summary>
     public WireWriter Begin()
     {
         output.Clear();
@@ -41,7 +45,9 @@ internal sealed class BulkConnection : IDisposable
         return output;
     }
 
-    /// <exception cref="SocketException">Broken, or the peer took nothing for longer than the limit.</exception>
+    /// <summary>Sends the message that was written since <see cref="Begin"/>.</summary>
+    /// <exception cref="SocketException">The connection is broken, or the peer accepted no bytes within the
+    /// limit.</exception>
     public void Send(FrameKind kind)
     {
         if (output.Length - Frame.HeaderSize <= Frame.MaxBody)
@@ -59,11 +65,11 @@ internal sealed class BulkConnection : IDisposable
         }
     }
 
-    /// <summary>The next message; its body is valid until the next call.</summary>
-    /// <param name="maxBytes">A longer message is refused before its bytes are kept.</param>
-    /// <exception cref="IOException">The peer closed the connection, or speaks wrongly
+    /// <summary>Waits for the next message. Its body is valid until the next call.</summary>
+    /// <param name="maxBytes">The max size of the message. A longer one is refused before it is buffered.</param>
+    /// <exception cref="IOException">The peer closed the connection, or violated the protocol
     /// (<see cref="WireException"/>).</exception>
-    /// <exception cref="SocketException">Broken, or silent for longer than the limit.</exception>
+    /// <exception cref="SocketException">The connection is broken, or was silent for longer than the limit.</exception>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive(int maxBytes)
     {
         (FrameKind, ReadOnlyMemory<byte>)? message = null;

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The dialling end of a channel for a snapshot (S4) or for requests: one connection at a time, which another thread can
-/// end while it is being made or used.
+/// Opens connections to peers for a snapshot (rule S4) or for requests, one at a time. Another thread can abort the
+/// connection while it is being made or used.
 /// </summary>
 internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?> find, ChannelKind channel)
 {
@@ -12,9 +12,10 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
     private Socket? current;
     private bool closed;
 
-    /// <summary>Connects and shakes hands, on the caller's thread.</summary>
-    /// <exception cref="IOException">The peer is not known, or one of the two refuses; the text says why.</exception>
-    /// <exception cref="SocketException">It cannot be reached.</exception>
+    /// <summary>Connects to a peer and performs the handshake, on the caller's thread.</summary>
+    /// <exception cref="IOException">The peer is not known, or one side refuses the other. The message says
+    /// why.</exception>
+    /// <exception cref="SocketException">The peer cannot be reached.</exception>
     public BulkConnection Dial(MemberId id)
     {
         Peer peer = find(id) ?? throw new WireException($"member {id} is not known here");
@@ -44,7 +45,7 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
         }
     }
 
-    /// <summary>Ends the connection that is being dialled or was dialled last. From any thread.</summary>
+    /// <summary>Aborts the connection that is being made or was made last. Any thread may call it.</summary>
     public void HangUp()
     {
         lock (gate)
@@ -53,7 +54,7 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
         }
     }
 
-    /// <summary>Nothing is dialled any more.</summary>
+    /// <summary>Aborts the current connection, and refuses new ones.</summary>
     public void Close()
     {
         lock (gate)

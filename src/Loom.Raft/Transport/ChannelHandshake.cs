@@ -3,15 +3,18 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The first bytes of a channel: the dialling side sends the magic and a Hello frame, the other responds with a HelloResponse
-/// frame. Nothing else is read from a connection before its hello is accepted, and nothing here waits longer than the
-/// deadline, so a port scan or a health check costs one thread for that long (N2).
+/// Performs the handshake at the start of a connection. The dialling side sends the magic bytes and a Hello frame, and
+/// the other side responds with a HelloResponse frame.
 /// </summary>
+/// <remarks>
+/// Nothing else is read from a connection before its hello is accepted, and no step waits beyond the deadline. So a
+/// port scan or a health check costs only one thread for that long (rule N2).
+/// </remarks>
 internal static class ChannelHandshake
 {
     public static ReadOnlySpan<byte> Magic => "LOOMPEER"u8;
 
-    /// <summary>Dialling side.</summary>
+    /// <summary>Sends this side's hello, and returns the response. The dialling side calls it.</summary>
     public static HelloResponse Ask(ChannelWire wire, PeerHello hello, long deadline, Func<long> now)
     {
         WireWriter writer = new();
@@ -29,7 +32,7 @@ internal static class ChannelHandshake
         return new HelloResponse(verdict, reason, self with { Speaks = speaks });
     }
 
-    /// <summary>Accepting side, first half.</summary>
+    /// <summary>Reads the caller's hello. The accepting side calls it first, and then <see cref="Respond"/>.</summary>
     public static PeerHello Receive(ChannelWire wire, long deadline, Func<long> now)
     {
         byte[] magic = ReadExactly(wire, Magic.Length, deadline, now);
@@ -44,7 +47,7 @@ internal static class ChannelHandshake
         return hello with { Speaks = speaks };
     }
 
-    /// <summary>Accepting side, second half.</summary>
+    /// <summary>Sends the accepting side's response to a hello.</summary>
     public static void Respond(ChannelWire wire, HelloResponse response)
     {
         WireWriter writer = new();
@@ -78,7 +81,8 @@ internal static class ChannelHandshake
         Func<long> now
     )
     {
-        // An alert of TLS is shorter than a header. As a length it is more than any frame has.
+        // Read only four bytes first, because a TLS alert is shorter than a frame's header. Read as a length, its start
+        // exceeds that of any frame.
         byte[] start = ReadExactly(wire, sizeof(uint), deadline, now);
         if (BinaryPrimitives.ReadUInt32LittleEndian(start) > Frame.MaxBody && PeerTls.IsRecord(start))
         {
@@ -115,7 +119,7 @@ internal static class ChannelHandshake
         int filled = 0;
         while (filled < count)
         {
-            // The limit is for the whole handshake, so that one byte a second does not keep it alive.
+            // The deadline is for the whole handshake, so that a caller cannot keep it alive with one byte a second.
             long left = deadline - now();
             if (left <= 0)
             {

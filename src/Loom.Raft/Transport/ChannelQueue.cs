@@ -4,10 +4,13 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// What waits for a channel's sending thread, bounded in bytes (P5): when it is full the message is dropped, which
-/// consensus and the forwarder repair by asking again.
-/// Two queues, because a heartbeat or a vote must pass an append in chunks; appends keep their order among themselves.
+/// Holds the messages that wait to be sent on one channel, up to a limit in bytes (rule P5). When it is full, a new
+/// message is dropped. That is safe, because consensus and the forwarder both retry.
 /// </summary>
+/// <remarks>
+/// There are two queues, because a heartbeat or a vote must be able to overtake an append that travels in chunks.
+/// Appends keep their order among themselves.
+/// </remarks>
 internal sealed class ChannelQueue(long maxBytes)
 {
     private readonly object gate = new();
@@ -15,12 +18,15 @@ internal sealed class ChannelQueue(long maxBytes)
     private readonly Queue<object> ordered = new();
     private long bytes;
 
-    /// <summary>False: full, or closed. <see cref="Message"/>, <see cref="ForwardMessage"/>.</summary>
+    /// <summary>
+    /// Queues a <see cref="Message"/> or a <see cref="ForwardMessage"/>. Returns false if the queue is full.
+    /// </summary>
     public bool TryEnqueue(object message, int size)
     {
         lock (gate)
         {
-            // A single message above the bound may go alone, as P5 allows for entries.
+            // An empty queue takes even a message above the limit, because a single large entry must be able to travel
+            // (rule P5).
             if (bytes > 0 && bytes + size > maxBytes)
             {
                 return false;
@@ -31,7 +37,7 @@ internal sealed class ChannelQueue(long maxBytes)
         }
     }
 
-    /// <summary>Nothing waits.</summary>
+    /// <summary>True if no message waits.</summary>
     public bool IsEmpty
     {
         get
@@ -43,9 +49,11 @@ internal sealed class ChannelQueue(long maxBytes)
         }
     }
 
-    /// <summary>Next message, or null. While an append travels in chunks only urgent ones may pass it.</summary>
-    /// <param name="urgentOnly">No appends.</param>
-    /// <param name="mostBytes">A longer message stays, and what follows it.</param>
+    /// <summary>
+    /// Removes and returns the next message, urgent ones first, or returns null if there is none to send.
+    /// </summary>
+    /// <param name="urgentOnly">True to take only urgent messages, because an append is being sent in chunks.</param>
+    /// <param name="mostBytes">The max size of the message. A longer one stays queued, with all that follow it.</param>
     public object? Dequeue(bool urgentOnly, int mostBytes = int.MaxValue)
     {
         lock (gate)
@@ -62,7 +70,7 @@ internal sealed class ChannelQueue(long maxBytes)
     }
 
     /// <summary>
-    /// Nothing stale after a gap: what waited for a connection that broke is not sent on the next one.
+    /// Drops all messages. What waited for a broken connection is stale, and must not be sent on the next one.
     /// </summary>
     public void Clear()
     {

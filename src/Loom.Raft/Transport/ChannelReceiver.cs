@@ -6,8 +6,8 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The receiving half of a channel: reads frames of an accepted connection on its own thread until it ends, is silent too
-/// long, or says something wrong.
+/// The receiving half of a channel. It reads frames from an accepted connection on that connection's own thread, and
+/// passes the messages to the <see cref="Peer"/>.
 /// </summary>
 internal sealed class ChannelReceiver(
     ChannelWire wire,
@@ -19,9 +19,10 @@ internal sealed class ChannelReceiver(
 {
     private readonly FrameReader frames = FrameReader.OfChannel();
 
-    /// <exception cref="WireException">The peer speaks wrongly.</exception>
-    /// <exception cref="IOException">TLS broke.</exception>
-    /// <exception cref="SocketException">Broken, or silent for longer than the limit.</exception>
+    /// <summary>Receives until the connection ends, is silent for too long, or sends something invalid.</summary>
+    /// <exception cref="WireException">The peer violated the protocol.</exception>
+    /// <exception cref="IOException">TLS failed.</exception>
+    /// <exception cref="SocketException">The connection is broken, or was silent for longer than the limit.</exception>
     public void Run()
     {
         wire.Socket.ReceiveTimeout = (int)(settings.SilenceLimitOf(channel) / 1_000_000);
@@ -32,7 +33,10 @@ internal sealed class ChannelReceiver(
         }
     }
 
-    /// <summary>Hands over all whole frames. A decoded message has copies of all its bytes.</summary>
+    /// <summary>
+    /// Delivers all complete frames in the buffer. A decoded message has its own copy of its bytes, so the buffer can
+    /// be reused.
+    /// </summary>
     private void TakeFrames()
     {
         bool hasTaken = false;
@@ -44,7 +48,8 @@ internal sealed class ChannelReceiver(
                 hasTaken = true;
                 if (isChunk)
                 {
-                    // Each chunk is a sign of life (P5).
+                    // Each chunk is a sign of life, so that a long message does not make its sender look dead
+                    // (rule P5).
                     peer.Arrived(new Delivery(FrameKind.ChunkNext, channel, null, 0, 0));
                 }
                 if (message is var (kind, body))
@@ -55,7 +60,7 @@ internal sealed class ChannelReceiver(
         }
         finally
         {
-            // Also of what came before a wrong frame.
+            // Messages that came before an invalid frame must be processed too.
             if (hasTaken)
             {
                 peer.Settled();
@@ -103,7 +108,7 @@ internal sealed class ChannelReceiver(
             ForwardMessage forward = ForwardCodec.Decode(body);
             (message, from, to) = (forward, forward.From, forward.To);
         }
-        // The handshake said who stands there; a message in another's name is not from that member.
+        // The handshake has established who the peer is. It may not send messages in another member's name.
         if (from != peer.Target.Id || to != self)
         {
             throw new WireException($"a message from {from} to {to} on the channel from {peer.Target.Id} to {self}");

@@ -6,18 +6,23 @@ using Loom.Platform.Tls;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The bytes of a channel: a blocking socket, with TLS on it where the URL says so. Both directions block (N1):
-/// SslStream's synchronous half does all its work on the calling thread.
-/// One thread at a time uses it. To end that thread's wait, another thread hangs the socket up.
+/// Sends and receives the bytes of one connection: a blocking socket, with TLS if the URL asks for it.
 /// </summary>
+/// <remarks>
+/// Both directions block, and the synchronous methods of SslStream do all their work on the calling thread, so the
+/// thread pool is never needed (rule N1). One thread at a time uses the wire. To end that thread's wait, another thread
+/// closes the socket.
+/// </remarks>
 internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? inner) : IDisposable
 {
     private IDisposable? trust;
 
-    /// <summary>Its owner's: not closed from here.</summary>
+    /// <summary>The socket. It belongs to the wire's owner, so <see cref="Dispose"/> does not close it.</summary>
     public Socket Socket { get; } = socket;
 
-    /// <summary>What the other side showed and was found good; null: nothing was asked for.</summary>
+    /// <summary>
+    /// The certificate that the other side has shown and that was accepted, or null if none was requested.
+    /// </summary>
     public X509Certificate2? Certificate { get; private init; }
 
     public bool IsSecure => tls is not null;
@@ -31,7 +36,10 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         X509Certificate2? certificate
     ) => new(socket, tls, inner) { Certificate = certificate };
 
-    /// <summary>The socket is hung up when the other side's CA is taken out of the files.</summary>
+    /// <summary>
+    /// Arranges for the connection to end if the other side's certificate authority is removed from the trusted files.
+    /// Returns this wire.
+    /// </summary>
     public ChannelWire WhileTrusted(TlsFiles files, TlsCheck check)
     {
         trust = files.Connections.Add(check, HangUp, static run =>
@@ -40,9 +48,10 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         return this;
     }
 
-    /// <summary>The hellos are exchanged: from now on the socket's own limits count.</summary>
-    /// <param name="sendLimit">ns that one write may take.</param>
-    /// <param name="silence">ns after which a connection whose packets are not acknowledged ends.</param>
+    /// <summary>Replaces the deadline of the handshake with the timeouts of an established connection.</summary>
+    /// <param name="sendLimit">The max time of one write, in nanoseconds.</param>
+    /// <param name="silence">The time after which the connection ends if its packets are not acknowledged, in
+    /// nanoseconds.</param>
     public void EndHandshake(long sendLimit, long silence)
     {
         if (inner is not null)
@@ -53,9 +62,12 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         SilentSockets.EndAfter(Socket, silence);
     }
 
-    /// <summary>What there is; 0: the other side has ended.</summary>
-    /// <exception cref="SocketException">Broken, or silent for longer than the socket's limit.</exception>
-    /// <exception cref="IOException">TLS broke: the end without a farewell, or bytes that are not the
+    /// <summary>
+    /// Waits for bytes, and returns how many were read. It returns 0 if the other side has closed the connection.
+    /// </summary>
+    /// <exception cref="SocketException">The connection is broken, or was silent for longer than the socket's
+    /// limit.</exception>
+    /// <exception cref="IOException">TLS failed: the connection ended without a closing alert, or the bytes are not the
     /// peer's.</exception>
     public int Receive(Span<byte> buffer)
     {
@@ -73,10 +85,10 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         }
     }
 
-    /// <summary>All of it.</summary>
-    /// <exception cref="SocketException">Broken, or the peer took nothing for longer than the socket's
+    /// <summary>Sends all of the bytes, and blocks until the system has accepted them.</summary>
+    /// <exception cref="SocketException">The connection is broken, or the peer accepted no bytes within the socket's
     /// limit.</exception>
-    /// <exception cref="IOException">TLS broke.</exception>
+    /// <exception cref="IOException">TLS failed.</exception>
     public void Send(ReadOnlySpan<byte> bytes)
     {
         if (tls is null)
@@ -97,7 +109,11 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         }
     }
 
-    /// <summary>Behind the handshake. The owner calls Receive and Send no more, but uses TLS or the stream itself.</summary>
+    /// <summary>
+    /// Switches an established connection to a non-blocking stream. The owner must no longer call <see cref="Receive"/>
+    /// and <see cref="Send"/>, but use the returned TLS stream, or <paramref name="stream"/> itself if the result is
+    /// null.
+    /// </summary>
     public SslStream? SwitchTo(PolledStream stream)
     {
         if (inner is not null)
@@ -107,7 +123,10 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         return tls;
     }
 
-    /// <summary>For an owner that ends the socket without disposing of the wire. Any thread.</summary>
+    /// <summary>
+    /// Stops watching whether the other side is still trusted. An owner that closes the socket without disposing the
+    /// wire calls it, from any thread.
+    /// </summary>
     public void ForgetTrust() => trust?.Dispose();
 
     public void Dispose()
@@ -124,12 +143,13 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It has ended already.
+            // The connection has already ended.
         }
     }
 
     /// <summary>
-    /// The socket's own trouble under SslStream's coat, or the last of its words: it says "see inner exception".
+    /// Unwraps an exception of SslStream, whose own message only says "see inner exception". Returns the socket's error
+    /// if there is one, and otherwise an error with the innermost message.
     /// </summary>
     private static Exception Translated(Exception e)
     {

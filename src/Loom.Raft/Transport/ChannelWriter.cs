@@ -5,13 +5,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>
-/// What goes out on a channel: many waiting messages in one write. Two threads write. The channel's own may block. The loop
-/// sends small messages by itself where the way is free, because waking a thread costs more than the write.
-/// </summary>
+/// <summary>Writes the waiting messages of one channel to its connection, many in one write.</summary>
+/// <remarks>
+/// Two threads write. The channel's own thread may block, and handles everything. The loop sends small messages itself
+/// if it can do so without blocking, because waking a thread costs more than the write.
+/// </remarks>
 internal sealed class ChannelWriter(Peer peer, TransportContext context)
 {
-    /// <summary>More than this, in bytes, is left to the channel's thread: the loop has other peers to serve.</summary>
+    /// <summary>
+    /// The bytes after which the loop leaves the rest to the channel's thread, because the loop has other peers to
+    /// serve.
+    /// </summary>
     private const int MostAtOnce = 16 * 1024;
 
     private readonly object gate = new();
@@ -19,16 +23,20 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
     private readonly WireWriter output = new(64 * 1024);
     private readonly WireWriter scratch = new();
 
-    /// <summary>Where the loop may write. Null: nowhere.</summary>
+    /// <summary>The connection on which the loop may write, or null if only the channel's thread may.</summary>
     private ChannelWire? open;
 
-    /// <summary>Bytes of the output that the socket has taken. The rest goes out before anything else.</summary>
+    /// <summary>
+    /// The bytes of the output buffer that the socket has already accepted. The rest must be sent before anything else.
+    /// </summary>
     private int taken;
 
-    /// <summary>False: the queue is full.</summary>
+    /// <summary>Queues a message. Returns false if the queue is full.</summary>
     public bool TryEnqueue(object message) => queue.TryEnqueue(message, ChannelQueue.SizeOf(message));
 
-    /// <summary>Nothing stale after a gap: what waited for the connection before is not sent on this one.</summary>
+    /// <summary>
+    /// Starts on a new connection. Messages that waited for the previous one are stale, and are dropped.
+    /// </summary>
     public void Open(ChannelWire wire)
     {
         lock (gate)
@@ -47,7 +55,9 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
         }
     }
 
-    /// <summary>Sends what waits, without blocking. False: something is left for the channel's thread.</summary>
+    /// <summary>
+    /// Sends the waiting messages without blocking. Returns false if something is left for the channel's thread.
+    /// </summary>
     public bool TryWriteNow()
     {
         if (!Monitor.TryEnter(gate))
@@ -78,7 +88,11 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
         }
     }
 
-    /// <summary>The channel's thread: sends stamps that are not 0, and what waits. False: there was nothing.</summary>
+    /// <summary>
+    /// Sends a pong and a ping, each only if its stamp is not 0, and then waiting messages. The channel's thread calls
+    /// it.
+    /// </summary>
+    /// <returns>False if there was nothing to send.</returns>
     public bool Write(ChannelWire wire, long pong, long ping)
     {
         lock (gate)
@@ -93,8 +107,8 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
             {
                 WriteFrame(FrameKind.Ping, ping, static (writer, stamp) => writer.Int64(stamp));
             }
-            // A chunked message leaves nothing in the output, but what waits behind it was announced by a signal that
-            // is already spent.
+            // A chunked message leaves the output buffer empty, but must count as written. The caller then looks again
+            // for messages behind it, whose signal has already been consumed.
             wrote |= WriteWaiting(wire, urgentOnly: false) || output.Length > 0;
             Send(wire);
             return wrote;
@@ -102,7 +116,8 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
     }
 
     /// <summary>
-    /// Collects whole frames up to one write's worth; a message too long for a frame is sent in chunks from here.
+    /// Encodes waiting messages until the buffer has enough for one write. A message that is too long for a frame is
+    /// sent at once, in chunks. Returns whether it took any message.
     /// </summary>
     private bool WriteWaiting(ChannelWire wire, bool urgentOnly)
     {
@@ -128,8 +143,8 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
     {
         if (scratch.Length > context.Settings.MaxMessageBytes)
         {
-            // A bound that no proposal passes (MaxProposalBytes); dropping is all that is left, and it must not be
-            // silent.
+            // MaxProposalBytes keeps each proposal below this limit. If a message exceeds it anyway, it can only be
+            // dropped, and that must not go unnoticed.
             context.Log.LogError(
                 RaftEvents.MessageTooLarge,
                 "A message of {Bytes} bytes to {Peer} is above the limit of {Limit} and was dropped",
@@ -143,7 +158,8 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
         while (!message.AppendFrame(output))
         {
             Send(wire);
-            // Between two chunks heartbeats, votes and responses pass (P5). They are small, so this cannot recurse.
+            // Let heartbeats, votes and responses pass between two chunks (rule P5). They are small, so this cannot
+            // recurse.
             _ = WriteWaiting(wire, urgentOnly: true);
         }
         Send(wire);

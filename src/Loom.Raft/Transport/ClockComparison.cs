@@ -3,27 +3,38 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Compares another process's monotonic clock with the one here, by its pongs (G8). The comparison outlives a
-/// connection, so it sees a pause that has broken one. Takes time as an argument, and is not thread-safe.
+/// Measures how fast another process's monotonic clock runs compared with the local one, and whether it has paused.
+/// Read leases are safe only between clocks that were measured as right (rule G8).
 /// </summary>
 /// <remarks>
-/// Any two pongs bound the rate from both sides, however long they were held up. The pair with the narrowest bounds
-/// counts. With the default timeouts the kept pongs span 32 s. There a round trip of 80 ms is an error of 0.25 %.
+/// <para>The measurements come from pongs. Any two pongs give a lower and an upper bound for the rate, however long
+/// they were delayed, and the pair with the narrowest bounds counts. With the default timeouts, the kept pongs span 32
+/// s, so a round trip of 80 ms means an error of 0.25 %.</para>
+/// <para>The comparison outlives a connection, so it also sees a pause that has broken the connection. The class takes
+/// the time as an argument, and is not thread-safe.</para>
 /// </remarks>
 internal sealed class ClockComparison
 {
     private const int Kept = 64;
 
-    /// <summary>A clock counts as wrong for so long after it was last found wrong, ns.</summary>
+    /// <summary>How long a clock still counts as wrong after it was last found wrong, in nanoseconds.</summary>
     private const long Distrust = 30_000_000_000;
 
-    /// <summary>After a pause of this length the clock is measured anew. A shorter one counts as a wrong rate too.</summary>
+    /// <summary>
+    /// The length of a pause, in nanoseconds, after which the measurement starts over. A shorter pause also shows as a
+    /// wrong rate.
+    /// </summary>
     private const long LongPause = 1_000_000_000;
 
-    /// <summary>A clock has paused if it has lost this much more than its margin allows. The shortest lease has 50 ms to spare.</summary>
+    /// <summary>
+    /// The nanoseconds that a clock must lose, beyond its margin, to count as paused. The shortest lease has 50 ms to
+    /// spare.
+    /// </summary>
     private const long ShortestPause = 10_000_000;
 
-    /// <summary>A rate that has moved by more is measured anew. Older pongs would hide the change.</summary>
+    /// <summary>
+    /// The change of the rate beyond which the measurement starts over, because older pongs would hide the change.
+    /// </summary>
     private const double Steady = 0.01;
 
     private readonly List<Sample> samples = [];
@@ -32,8 +43,9 @@ internal sealed class ClockComparison
 
     public ClockReading Reading { get; private set; }
 
-    /// <param name="pong">Its echo is not later than now.</param>
-    /// <param name="now">By the clock here, ns.</param>
+    /// <summary>Adds the measurement of one pong, and updates <see cref="Reading"/>.</summary>
+    /// <param name="pong">The pong. Its echo must not be later than <paramref name="now"/>.</param>
+    /// <param name="now">The local monotonic time, in nanoseconds.</param>
     public void Add(Pong pong, long now)
     {
         if (pong.Process != process)
@@ -70,7 +82,9 @@ internal sealed class ClockComparison
         Reading = new ClockReading(rate, now < differsUntil, isSlow ? null : pause);
     }
 
-    /// <summary>Returns the pause that this pong shows of a clock which ran right until now, or null.</summary>
+    /// <summary>
+    /// Returns the pause that this pong reveals in a clock which was right until now, or null if there is none.
+    /// </summary>
     private ClockPause? ShortPause(Sample newest)
     {
         if (!Reading.IsTrusted)
@@ -90,7 +104,10 @@ internal sealed class ClockComparison
         return null;
     }
 
-    /// <summary>By how much the rate so far, with this slack, fails to explain a pong. And what the other clock has lost then.</summary>
+    /// <summary>
+    /// Returns by how many nanoseconds a pong deviates from the rate so far, beyond this slack, and how much time the
+    /// other clock has then lost.
+    /// </summary>
     private (double Excess, long Lost) Unexplained(Sample newest, double slack)
     {
         (double Excess, long Lost) worst = default;
@@ -130,10 +147,13 @@ internal sealed class ClockComparison
         return best;
     }
 
-    /// <summary>The other clock showed its time between two times of the clock here.</summary>
+    /// <summary>One reading of the other clock, which was taken between two readings of the local clock.</summary>
     private readonly record struct Sample(long AskedAt, long Theirs, long ReceivedAt)
     {
-        /// <summary>What has passed on the other clock, and at least and at most on the one here.</summary>
+        /// <summary>
+        /// Returns the time that has passed on the other clock since an older sample, and the min and max time that has
+        /// passed on the local clock.
+        /// </summary>
         public (long Theirs, long Least, long Most) Since(Sample older) =>
             (Theirs - older.Theirs, AskedAt - older.ReceivedAt, ReceivedAt - older.AskedAt);
     }

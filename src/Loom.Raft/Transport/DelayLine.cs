@@ -2,13 +2,13 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>What a frame became, on its way from a receiving thread to the owner.</summary>
+/// <summary>A decoded frame on its way from a receiving thread to the transport's owner.</summary>
 internal readonly record struct Delivery(FrameKind Kind, ChannelKind Channel, object? Message, long Stamp, int Bytes);
 
 /// <summary>
-/// Holds what was received from one peer for a fixed time, in order: the wide-area link of the demo and of tests. Not
-/// part of any safety argument.
-/// Bounded in bytes; when full, the receiving thread waits, as a full TCP window would make the sender wait.
+/// Delays all that is received from one peer by a fixed time, and keeps its order. It simulates a wide-area link for
+/// the demo and for tests, and no safety rule depends on it. When its byte limit is reached, the receiving thread
+/// waits, as a sender would for a full TCP window.
 /// </summary>
 internal sealed class DelayLine : IDisposable
 {

@@ -4,7 +4,8 @@ using Loom.Platform;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Gives a blocking socket as much as it takes at once. .NET has no such call for a socket that others use blocking.
+/// Sends on a blocking socket without blocking. .NET has no such call for a socket that other threads use in blocking
+/// mode.
 /// </summary>
 internal static class EagerSocket
 {
@@ -14,7 +15,8 @@ internal static class EagerSocket
     public static bool IsSupported => NativeCalls.IsLinux;
 
     /// <summary>
-    /// Returns how many bytes it took. 0: none now, or the connection is broken. An ordinary write tells which.
+    /// Sends as many bytes as the socket accepts at once, and returns their number. It returns 0 both if the socket is
+    /// full and if the connection is broken. An ordinary write tells the two apart.
     /// </summary>
     public static int Send(Socket socket, ReadOnlySpan<byte> bytes)
     {

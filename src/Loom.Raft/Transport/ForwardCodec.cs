@@ -4,7 +4,8 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// One message of the forward channel as the body of a frame:
+/// Encodes and decodes the messages of the forward channel, on which members pass proposals and membership changes to
+/// the leader. Each message is the body of one frame:
 /// <code>
 ///  1 (proposals) | from u64 | to u64 | count u32 | { tag u64 | kind u8 | length u32 | body }*
 ///  2 (receipts)  | from u64 | to u64 | count u32 | { tag u64 | refusal u8 | index i64 | term i64 }*
@@ -13,7 +14,9 @@ namespace Loom.Raft.Transport;
 /// </summary>
 internal static class ForwardCodec
 {
-    /// <summary>Enough for a change of the members; it only counts against the bound of the channel's queue.</summary>
+    /// <summary>
+    /// The assumed size of a membership change. An estimate is enough, because it is used to bound the channel's queue.
+    /// </summary>
     private const int ChangeSize = 4 * 1024;
 
     private const int ItemHeader = 8 + 1 + 4;
@@ -61,8 +64,11 @@ internal static class ForwardCodec
         }
     }
 
-    /// <summary>Decodes; the bodies are copied (<see cref="BodyArrays"/>).</summary>
-    /// <exception cref="WireException">Not a message.</exception>
+    /// <summary>
+    /// Decodes a message. The bodies of its proposals are copied (<see cref="BodyArrays"/>), so the buffer can be
+    /// reused.
+    /// </summary>
+    /// <exception cref="WireException">The bytes are not a valid message.</exception>
     public static ForwardMessage Decode(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
@@ -125,7 +131,7 @@ internal static class ForwardCodec
         {
             ulong tag = reader.UInt64();
             byte kind = reader.Byte();
-            // Only what a proposer makes may come in by this door: a configuration or a no-op is the leader's own.
+            // Accept only the kinds that a proposer creates. Only the leader may create a configuration or a no-op.
             if (kind is not ((byte)EntryKind.OpenSession or (byte)EntryKind.Command))
             {
                 throw new WireException($"a forwarded entry of kind {kind}");

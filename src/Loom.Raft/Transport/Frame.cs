@@ -3,24 +3,35 @@ using Loom.Platform;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>The channels of N2, each a TCP connection of its own. Values are on the wire: never renumber.</summary>
+/// <summary>
+/// The kinds of traffic between members. Each has its own TCP connection, so that a snapshot cannot delay a heartbeat
+/// (rule N2). The values are sent on the wire, so never renumber them.
+/// </summary>
 internal enum ChannelKind : byte
 {
+    /// <summary>Carries votes, heartbeats and appends.</summary>
     Control = 1,
+
+    /// <summary>Carries proposals to the leader, and their receipts.</summary>
     Forward = 2,
+
+    /// <summary>Carries a snapshot.</summary>
     Bulk = 3,
 
-    /// <summary>Dialled only while there are requests, and used like a bulk channel.</summary>
+    /// <summary>
+    /// Carries requests between members. It is connected only while there are requests, and is used like a bulk
+    /// channel.
+    /// </summary>
     Rpc = 4,
 
-    /// <summary>Dialled by an observer, and used in both directions.</summary>
+    /// <summary>Connects an observer to its source. The observer dials it, and both sides send on it.</summary>
     Observer = 5,
 
-    /// <summary>Dialled by an observer for one request.</summary>
+    /// <summary>Carries one request of an observer, which dials it for that purpose.</summary>
     ObserverRpc = 6,
 }
 
-/// <summary>What a frame's body is. Values are on the wire: never renumber.</summary>
+/// <summary>Says what the body of a frame holds. The values are sent on the wire, so never renumber them.</summary>
 internal enum FrameKind : byte
 {
     /// <summary>One consensus message (MessageCodec).</summary>
@@ -29,22 +40,30 @@ internal enum FrameKind : byte
     /// <summary>One message of the forward channel (ForwardCodec).</summary>
     Forward = 2,
 
-    /// <summary>First piece of a body too long for one frame: total length u32, inner kind u8, bytes.</summary>
+    /// <summary>
+    /// The first chunk of a body that is too long for one frame: the total length (u32), the inner kind (u8), and the
+    /// first bytes.
+    /// </summary>
     ChunkFirst = 3,
 
-    /// <summary>A further piece; the body is complete when its total length has arrived.</summary>
+    /// <summary>A further chunk. The body is complete when its total length has arrived.</summary>
     ChunkNext = 4,
 
-    /// <summary>Sender's clock (i64); the receiver returns it as a Pong on its own connection.</summary>
+    /// <summary>
+    /// A ping, with the sender's clock (i64). The receiver returns that value in a Pong, on its own sending connection.
+    /// </summary>
     Ping = 5,
 
-    /// <summary>The echo of a Ping, with the sender's clocks (<see cref="Transport.Pong"/>). Its age is the round-trip time.</summary>
+    /// <summary>
+    /// The response to a Ping, with the responder's clocks (<see cref="Transport.Pong"/>). The age of the echoed value
+    /// is the round-trip time.
+    /// </summary>
     Pong = 6,
 
     Hello = 7,
     HelloResponse = 8,
 
-    // Of the bulk channel (Snapshots/TransferCodec).
+    // These kinds belong to the bulk channel (Snapshots/TransferCodec).
     SnapshotRequest = 9,
     SnapshotRefusal = 10,
     SnapshotOffer = 11,
@@ -52,11 +71,11 @@ internal enum FrameKind : byte
     SnapshotEnd = 13,
     SnapshotDone = 14,
 
-    // Of the channel for requests (RpcRequest, RpcResponse).
+    // These kinds belong to the channel for requests (RpcRequest, RpcResponse).
     RpcRequest = 15,
     RpcResponse = 16,
 
-    // Of an observer's channel (Observers/FeedCodec).
+    // These kinds belong to an observer's channel (Observers/FeedCodec).
     Subscribe = 17,
     Feed = 18,
     ReadRequest = 19,
@@ -65,31 +84,34 @@ internal enum FrameKind : byte
 }
 
 /// <summary>
-/// The unit of all channels. Everything is little-endian:
+/// Writes and checks frames, the unit in which all channels send their bytes. All integers are little-endian:
 /// <code>
 ///  0        4        8      9      10       12
 ///  +--------+--------+------+------+--------+---------- length bytes --+
 ///  | length | crc32c | ver  | kind | extra  | body                     |
 ///  +--------+--------+------+------+--------+--------------------------+
 /// </code>
-/// The extra bytes are zero, except in a hello and its response (<see cref="ProtocolRange"/>).
-/// The checksum covers bytes 8 to 12 and the body and is seeded with the length. A body is at most
-/// <see cref="MaxBody"/>: longer messages travel as chunks, so that a heartbeat never waits behind more than one frame
-/// (P5).
 /// </summary>
+/// <remarks>
+/// The extra bytes are zero, except in a hello and its response (<see cref="ProtocolRange"/>). The checksum covers
+/// bytes 8 to 11 and the body, and is seeded with the length. A body has at most <see cref="MaxBody"/> bytes. Longer
+/// messages travel in chunks, so that a heartbeat never waits behind more than one frame (rule P5).
+/// </remarks>
 internal static class Frame
 {
     public const int HeaderSize = 12;
     public const byte Version = 1;
 
-    /// <summary>What the first chunk of a long body begins with: its length and kind.</summary>
+    /// <summary>
+    /// The size of the header in a first chunk, which holds the total length and the kind of the message.
+    /// </summary>
     public const int ChunkHeaderSize = 5;
 
-    /// <summary>Largest body of one frame, the chunk's own header included.</summary>
+    /// <summary>The max size of a frame's body, including the header of a chunk.</summary>
     public const int MaxBody = 64 * 1024;
 
     /// <summary>
-    /// Writes the header in front of a body that already stands at <paramref name="frame"/>[HeaderSize..].
+    /// Writes the header of a frame whose body is already in place after the first <see cref="HeaderSize"/> bytes.
     /// </summary>
     public static void Seal(Span<byte> frame, FrameKind kind, ProtocolRange speaks = default)
     {
@@ -103,10 +125,10 @@ internal static class Frame
     }
 
     /// <summary>
-    /// Looks for one whole frame at the start of <paramref name="bytes"/>. False: more bytes are needed. The length is
-    /// checked before anyone buffers for it.
+    /// Reads one frame from the start of <paramref name="bytes"/>, or returns false if more bytes are needed. The
+    /// length is checked first, so the caller never buffers for an oversized frame.
     /// </summary>
-    /// <exception cref="WireException">Not a frame of ours.</exception>
+    /// <exception cref="WireException">The bytes are not a valid frame.</exception>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out FrameKind kind, out ReadOnlySpan<byte> body)
     {
         kind = default;

@@ -3,8 +3,9 @@ using System.Buffers;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Turns the bytes of a connection into messages: it finds the frames, and joins chunks. It does no I/O. Its owner takes
-/// frames until none is left, reads into <see cref="MakeRoom"/>, and calls <see cref="Filled"/>. One thread uses it.
+/// Turns the bytes of a connection into messages: it finds the frames, and joins chunks. It does no I/O itself. Its
+/// owner calls <see cref="TryTake"/> until no frame is left, then reads into the buffer from <see cref="MakeRoom"/>,
+/// and calls <see cref="Filled"/>. One thread uses it.
 /// </summary>
 internal sealed class FrameReader
 {
@@ -18,22 +19,34 @@ internal sealed class FrameReader
     private byte[] assembly = [];
     private int assembled;
 
-    /// <summary>The message whose chunks are arriving. Null: there is none.</summary>
+    /// <summary>The kind and length of the message whose chunks are arriving, or null if there is none.</summary>
     private (FrameKind Kind, int Length)? announced;
 
     private FrameReader(int inputBytes, int keptBytes, bool isChannel) =>
         (input, this.keptBytes, this.isChannel) = (new byte[inputBytes], keptBytes, isChannel);
 
-    /// <summary>Whole frames may pass between the chunks (P5). Long appends are common, so their arrays are pooled.</summary>
+    /// <summary>
+    /// Returns a reader for a control or forward channel, where whole frames may pass between chunks (rule P5). Long
+    /// appends are common there, so their arrays are pooled.
+    /// </summary>
     public static FrameReader OfChannel() => new(2 * LongestFrame, keptBytes: 0, isChannel: true);
 
-    /// <summary>It keeps up to 1 MiB for the next message. One larger message must not pin its size for a whole transfer.</summary>
+    /// <summary>
+    /// Returns a reader for a bulk channel. It keeps a buffer of up to 1 MiB for the next message, so one larger
+    /// message does not hold its memory for a whole transfer.
+    /// </summary>
     public static FrameReader OfBulk() => new(2 * LongestFrame, keptBytes: 1024 * 1024, isChannel: false);
 
-    /// <summary>It begins small and keeps nothing, because a member has many observers.</summary>
+    /// <summary>
+    /// Returns a reader for an observer's connection. It starts small and keeps no buffer between long messages,
+    /// because a member may have many observers.
+    /// </summary>
     public static FrameReader OfObserver() => new(4096, keptBytes: 0, isChannel: false);
 
-    /// <summary>Where the next bytes go. This moves the buffer, so no read into it may be pending.</summary>
+    /// <summary>
+    /// Returns the buffer for the next read. It moves the unread bytes, so no earlier read into the buffer may be
+    /// pending.
+    /// </summary>
     public Memory<byte> MakeRoom()
     {
         input.AsSpan(from, filled - from).CopyTo(input);
@@ -47,11 +60,12 @@ internal sealed class FrameReader
 
     public void Filled(int bytes) => filled += bytes;
 
-    /// <summary>Takes one frame. False: more bytes are needed.</summary>
-    /// <param name="maxBytes">A longer message is refused before its bytes are kept.</param>
-    /// <param name="message">What this frame completes, or null. The body is valid until the next call.</param>
-    /// <param name="isChunk">The frame was a piece of a longer message.</param>
-    /// <exception cref="WireException">The peer speaks wrongly.</exception>
+    /// <summary>Takes one frame from the buffer, or returns false if more bytes are needed.</summary>
+    /// <param name="maxBytes">The max size of a message. A longer one is refused before it is buffered.</param>
+    /// <param name="message">The message that this frame completes, or null. Its body is valid until the next
+    /// call.</param>
+    /// <param name="isChunk">True if the frame was a chunk of a longer message.</param>
+    /// <exception cref="WireException">The peer violated the protocol.</exception>
     public bool TryTake(int maxBytes, out (FrameKind Kind, ReadOnlyMemory<byte> Body)? message, out bool isChunk)
     {
         (message, isChunk) = (null, false);
@@ -76,7 +90,7 @@ internal sealed class FrameReader
         return true;
     }
 
-    /// <summary>Reads the header of a first chunk, and returns the bytes behind it.</summary>
+    /// <summary>Reads the header of a first chunk, and returns the bytes after it.</summary>
     private ReadOnlySpan<byte> Begin(ReadOnlySpan<byte> chunk, int maxBytes)
     {
         if (announced is not null)
@@ -105,7 +119,8 @@ internal sealed class FrameReader
         {
             throw new WireException("chunks longer than announced");
         }
-        // Without the pool the memory grows with what arrives, so a peer that lies about the length gets none for it.
+        // Without the pool, the buffer grows only with what has arrived. So a peer cannot get memory by lying about the
+        // length.
         if (assembly.Length < assembled + bytes.Length)
         {
             Array.Resize(ref assembly, Math.Min(length, Math.Max(assembled + bytes.Length, 2 * assembly.Length)));

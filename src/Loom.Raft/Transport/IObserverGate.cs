@@ -2,14 +2,20 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>Takes the connections of observers, which are in no configuration. Called on the threads of handshakes.</summary>
+/// <summary>
+/// Accepts the connections of observers, which are not in any configuration. It is called on the thread that performs
+/// each handshake.
+/// </summary>
 internal interface IObserverGate
 {
-    /// <param name="theirs">What the caller says.</param>
-    /// <param name="certificate">What it has shown; null: the port asks for none.</param>
+    /// <summary>Decides whether an observer may connect, and returns the response to its hello.</summary>
+    /// <param name="theirs">The caller's hello.</param>
+    /// <param name="certificate">The caller's certificate, or null if the port asks for none.</param>
     HelloResponse Admit(PeerHello theirs, X509Certificate2? certificate);
 
-    /// <summary>Takes over the wire and its socket, and returns at once. False: the caller keeps them.</summary>
+    /// <summary>
+    /// Takes over the wire and its socket, and returns at once. If it returns false, the caller still owns them.
+    /// </summary>
     bool TryServe(ChannelWire wire, PeerHello theirs);
 
     /// <summary>Responds to one request, on the caller's thread.</summary>

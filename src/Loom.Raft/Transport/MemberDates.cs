@@ -3,31 +3,41 @@ using Loom.Platform;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// T6: finds the date of the cluster, which is the median of the dates of this member and the members that it hears. One
-/// wrong date is never the median of three. Of two dates in the middle, the one counts that continues the date so far.
-/// Safe from any thread.
+/// Finds the cluster's date (its wall-clock time), so that no single machine with a wrong clock decides it (rule T6).
 /// </summary>
-/// <param name="date">Gets the result.</param>
-/// <param name="process">Names this process in its pongs.</param>
-/// <param name="memory">How long the date of a silent member counts, ns.</param>
+/// <remarks>
+/// The date is the median of the dates of this member and the members that it hears, and one wrong date is never the
+/// median of three. If two dates are in the middle, the one that is nearer to the date so far counts. The class is
+/// thread-safe.
+/// </remarks>
+/// <param name="date">Receives the result.</param>
+/// <param name="process">The number that identifies this process in its pongs.</param>
+/// <param name="memory">How long the date of a silent member still counts, in nanoseconds.</param>
 internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
 {
-    /// <summary>A member that is alone follows a step of its date once that has lasted so long, ns.</summary>
+    /// <summary>
+    /// How long a jump of the machine's date must last before a member that is alone follows it, in nanoseconds.
+    /// </summary>
     public const long StepDelay = 60_000_000_000;
 
-    /// <summary>Without a date so far, two dates in the middle must be this near each other. Ticks.</summary>
+    /// <summary>
+    /// The max distance between the two middle dates, in ticks, if there is no date so far to choose between them.
+    /// </summary>
     private const long WidestGap = 5 * TimeSpan.TicksPerMinute;
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, Heard> heard = new(StringComparer.Ordinal);
     private long? steppedAt;
 
-    /// <summary>Members are heard, and their dates are too far apart to choose one.</summary>
+    /// <summary>True if other members are heard, but their dates are too far apart to choose one.</summary>
     public bool Disagree { get; private set; }
 
     public Pong Respond(long echo, long now) => new(echo, process, now, date.OwnDate, date.Ticks);
 
-    /// <summary>A member counts by its name: after a rejoin under a new id, its machine must not count twice.</summary>
+    /// <summary>
+    /// Records the dates in a member's pong. Members are counted by name, so that a machine does not count twice after
+    /// it has rejoined under a new id.
+    /// </summary>
     public void Note(string member, Pong pong, long now)
     {
         lock (gate)
@@ -41,7 +51,10 @@ internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
         }
     }
 
-    /// <summary>For a member that needs no other for its quorum. Any other member keeps the date so far while it hears none.</summary>
+    /// <summary>
+    /// Adopts this machine's own date while no other member is heard. Only a member that is a quorum by itself calls
+    /// it. Any other member keeps the date so far.
+    /// </summary>
     public void TickAlone(long now)
     {
         lock (gate)
@@ -87,6 +100,8 @@ internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
         }
     }
 
-    /// <summary>A member's own date and its agreed one, as offsets from the monotonic clock here.</summary>
+    /// <summary>
+    /// A member's own date and its agreed date, as offsets from the local monotonic clock, and when they were received.
+    /// </summary>
     private sealed record Heard(long Own, long? Agreed, long At);
 }

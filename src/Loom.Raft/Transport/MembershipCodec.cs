@@ -3,10 +3,11 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Changes of the members on the forward channel:
+/// Encodes and decodes membership changes and their outcomes, for the forward channel:
 /// <code>
-/// change  = term i64 | tag u64 | since i64 | risk text (empty: none) | count u32 | { kind u8 | id u64 | name text | datacenter text | role u8 | peer URLs texts }*
-///           then, of a setting: name text | value text
+/// change  = term i64 | tag u64 | since i64 | risk text (empty: none) | count u32
+///           { kind u8 | id u64 | name text | datacenter text | role u8 | peer URLs texts }*
+///           then, if it changes a setting: name text | value text
 /// outcome = term i64 | tag u64 | error u8 | refusal u8 | reason text | index i64
 /// </code>
 /// </summary>
@@ -48,7 +49,8 @@ internal static class MembershipCodec
         writer.Int64(message.Outcome.Index);
     }
 
-    /// <exception cref="WireException">Not a change.</exception>
+    /// <summary>Decodes a change, from the bytes after the sender and the receiver.</summary>
+    /// <exception cref="WireException">The bytes are not a valid change.</exception>
     public static ForwardChange DecodeChange(ref WireReader reader, MemberId from, MemberId to)
     {
         long term = reader.Int64();
@@ -68,7 +70,8 @@ internal static class MembershipCodec
         );
     }
 
-    /// <exception cref="WireException">Not an outcome.</exception>
+    /// <summary>Decodes the outcome of a change, from the bytes after the sender and the receiver.</summary>
+    /// <exception cref="WireException">The bytes are not a valid outcome.</exception>
     public static ForwardChangeOutcome DecodeOutcome(ref WireReader reader, MemberId from, MemberId to)
     {
         long term = reader.Int64();

@@ -4,15 +4,17 @@ using Loom.Platform.Tls;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// A port for members that takes any caller. Users and roles hold for clients only, so it is told once at start, except
-/// on a loopback address.
+/// Builds the warning for a peer port that accepts any caller. Users and roles apply only to clients, so such a caller
+/// could read and change all keys. The warning is logged once at the start.
 /// </summary>
 internal static class OpenPort
 {
-    /// <summary>Null: the port checks its callers, or only this machine reaches it.</summary>
-    /// <param name="address">As it was configured.</param>
-    /// <param name="bound">Where it listens.</param>
-    /// <param name="tls">Null: cleartext.</param>
+    /// <summary>
+    /// Returns the warning, or null if the port checks certificates or only this machine can reach it.
+    /// </summary>
+    /// <param name="address">The address as it was configured.</param>
+    /// <param name="bound">The IP address on which the port listens.</param>
+    /// <param name="tls">The TLS options, or null for cleartext.</param>
     public static string? Warning(PeerAddress address, IPAddress bound, TlsOptions? tls)
     {
         if (IPAddress.IsLoopback(bound) || (tls is not null && TlsCheck.AsksForCertificate(tls)))

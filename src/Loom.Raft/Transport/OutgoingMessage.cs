@@ -1,12 +1,15 @@
 namespace Loom.Raft.Transport;
 
-/// <summary>A message that becomes frames one by one. So a hundred connections do not each hold a copy of a large entry.</summary>
+/// <summary>
+/// A message that is turned into frames one at a time, so that a hundred connections need not each hold a copy of a
+/// large entry.
+/// </summary>
 internal sealed class OutgoingMessage(FrameKind kind, IReadOnlyList<ReadOnlyMemory<byte>> parts)
 {
     private int part;
     private int offset;
 
-    /// <summary>True: that was its last frame.</summary>
+    /// <summary>Appends the message's next frame to the writer. Returns true if that was its last frame.</summary>
     public bool AppendFrame(WireWriter writer)
     {
         int start = writer.Length;

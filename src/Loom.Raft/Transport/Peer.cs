@@ -3,11 +3,13 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Everything about one peer: its sending channels, the connections it dialled to us, its health. A channel is up when both
-/// directions are.
-/// A peer's death shows first as the end of its incoming connection; then we knock once at its port, and if that
-/// refuses, our own connections are dead too, and the next process must not wait for them.
+/// Holds all connections with one other member: the channels on which we send, the connections that it has opened to
+/// us, and its health. A channel counts as up when both of its directions are connected.
 /// </summary>
+/// <remarks>
+/// When a peer dies, its incoming connection ends first. We then try once to connect to its port. If the port refuses,
+/// our sending connections are dead too, and we close them so that the peer's next process need not wait for them.
+/// </remarks>
 internal sealed class Peer : IDisposable
 {
     private const int MaxRpcChannels = 8;
@@ -38,7 +40,7 @@ internal sealed class Peer : IDisposable
 
     public PeerTarget Target => target;
 
-    /// <summary>Where it was reached last, or where it should be.</summary>
+    /// <summary>The URLs at which the peer was last reached, or else those at which it should be.</summary>
     public IReadOnlyList<string> Urls => control.ReachedAt ?? Target.Urls;
 
     public PeerHealth Health { get; }
@@ -53,7 +55,9 @@ internal sealed class Peer : IDisposable
 
     public SendingChannel Channel(ChannelKind channel) => channel == ChannelKind.Control ? control : forward;
 
-    /// <summary>From now on it is there: a connection with another address ends, and the new one is dialled.</summary>
+    /// <summary>
+    /// Changes the peer's address. A connection to another address is closed, and the new address is dialled.
+    /// </summary>
     public void MoveTo(PeerTarget place)
     {
         target = place;
@@ -68,7 +72,7 @@ internal sealed class Peer : IDisposable
         forward.Start();
     }
 
-    /// <summary>Called by a receiving thread for every frame, chunks included.</summary>
+    /// <summary>Delivers a received message, ping, pong or chunk. A receiving thread calls it for each frame.</summary>
     public void Arrived(Delivery delivery)
     {
         if (delay is null)
@@ -81,7 +85,7 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>A receiving thread has handed over all that there was.</summary>
+    /// <summary>Reports that a receiving thread has delivered all that had arrived.</summary>
     public void Settled()
     {
         if (delay is null)
@@ -90,15 +94,17 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>The peer's connection was accepted; an older one of the same channel is dead or about to be.</summary>
+    /// <summary>
+    /// Registers a connection that the peer has opened. An older one of the same channel is closed, because it is dead
+    /// or soon will be.
+    /// </summary>
     public void AttachIncoming(ChannelKind channel, Socket socket)
     {
         lock (gate)
         {
             incoming[(int)channel]?.Dispose();
             incoming[(int)channel] = socket;
-            // Accepted while this peer closes: the connection is ended here, or it would respond for a member that is
-            // gone.
+            // This object is being disposed. End the connection, or it would respond for a member that is gone.
             if (stopping)
             {
                 PeerDial.HangUp(socket);
@@ -112,7 +118,7 @@ internal sealed class Peer : IDisposable
     {
         lock (gate)
         {
-            // Replaced by a newer connection: the peer is there.
+            // A newer connection has replaced this one, so the peer is alive.
             if (!ReferenceEquals(incoming[(int)channel], socket))
             {
                 return;
@@ -127,8 +133,9 @@ internal sealed class Peer : IDisposable
     }
 
     /// <summary>
-    /// The peer dialled a channel for a snapshot or for requests. It fetches one snapshot at a time, and has few lines for
-    /// requests. So when there is one too many, the oldest is a dead one.
+    /// Registers a connection that the peer has opened for a snapshot or for requests. A peer fetches one snapshot at a
+    /// time, and uses few connections for requests. So if there is one too many, the oldest must be dead, and is
+    /// closed.
     /// </summary>
     public void AttachBulk(ChannelKind channel, Socket socket)
     {
@@ -156,7 +163,9 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>The peer is there, or has something new to hear: no more back-off.</summary>
+    /// <summary>
+    /// Ends the backoff and dials at once, because the peer is known to be up or this member has news for it.
+    /// </summary>
     public void DialNow()
     {
         control.DialNow();
@@ -165,7 +174,7 @@ internal sealed class Peer : IDisposable
 
     public void OnSendingChanged(ChannelKind channel) => Publish(channel);
 
-    /// <summary>Ends all connections that there are now; both sides dial again.</summary>
+    /// <summary>Closes all current connections. Both sides then dial again.</summary>
     public void HangUp()
     {
         control.Break(control.Current);
@@ -183,7 +192,8 @@ internal sealed class Peer : IDisposable
     }
 
     /// <summary>
-    /// Waits for the sending threads until a time; one that hangs in the kernel ends by itself later.
+    /// Waits for the sending threads to end, at most until this monotonic time. A thread that hangs in the kernel ends
+    /// by itself later.
     /// </summary>
     public void Join(long until)
     {
@@ -202,13 +212,14 @@ internal sealed class Peer : IDisposable
         }
     }
 
+    /// <summary>Tests whether the peer's port refuses connections, and if so closes our connections to it.</summary>
     private void Knock()
     {
-        // A refusal says nothing of a connection that comes later: that one is with the next process.
+        // Note the connections first. One that is made later belongs to the peer's next process, and must stay.
         (Socket? Control, Socket? Forward) seen = (control.Current, forward.Current);
         try
         {
-            // A refusal at an address where the peer never responded says nothing of its process.
+            // Prefer the address at which the peer responded. A refusal elsewhere says nothing about its process.
             PeerDial
                 .Connect(control.ReachedAt ?? [.. Target.AllUrls], context.Settings.ConnectLimit, static _ => { })
                 .Socket.Dispose();
@@ -220,14 +231,14 @@ internal sealed class Peer : IDisposable
         }
         catch (Exception e) when (e is SocketException or RaftException)
         {
-            // Unreachable or unresolvable: it may live, so its connections stay.
+            // The peer is unreachable, or its name does not resolve. It may still be alive, so its connections stay.
         }
     }
 
     private void Publish(ChannelKind channel)
     {
-        // Under the lock, so that "up" and "down" reach the owner in the order in which they became true. The owner
-        // never blocks on this one.
+        // Report under the lock, so that "up" and "down" reach the owner in the order in which they happened. The owner
+        // never blocks in this callback.
         lock (gate)
         {
             bool now = incoming[(int)channel] is not null && Channel(channel).Connected;
@@ -258,7 +269,7 @@ internal sealed class Peer : IDisposable
                 Channel(delivery.Channel).Pong(delivery.Stamp);
                 break;
             case FrameKind.Pong:
-                // The ping may be of a former process here, from before a boot.
+                // The pong may answer a ping of an earlier process on this machine, from before a reboot.
                 if (delivery.Channel == ChannelKind.Control && context.Now() is var now && delivery.Stamp <= now)
                 {
                     Health.PongArrived((Pong)delivery.Message!, now);
@@ -270,7 +281,8 @@ internal sealed class Peer : IDisposable
                 }
                 break;
             default:
-                // A chunk: only a sign of life of the control channel (P5); its message follows when it is whole.
+                // A chunk is only a sign of life on the control channel (rule P5). Its message is delivered when it is
+                // complete.
                 if (delivery.Channel == ChannelKind.Control)
                 {
                     context.Events.Heard(Target.Id);

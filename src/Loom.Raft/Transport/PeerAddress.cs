@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// A peer URL: <c>http://host:port</c>, or <c>https://host:port</c> for TLS. Names are resolved at every dial, so that
-/// a member may move (N5).
+/// A parsed peer URL: <c>http://host:port</c>, or <c>https://host:port</c> for TLS. The name is resolved again for each
+/// connection, so that a member may move (rule N5).
 /// </summary>
 internal readonly record struct PeerAddress(string Host, int Port, bool IsSecure = false)
 {
@@ -35,7 +35,9 @@ internal readonly record struct PeerAddress(string Host, int Port, bool IsSecure
         return new PeerAddress(uri.IdnHost.Trim('[', ']'), uri.Port, uri.Scheme == "https");
     }
 
-    /// <summary>Addresses to dial, in the resolver's order.</summary>
+    /// <summary>
+    /// Returns the endpoints to dial: the IPv4 addresses first, and otherwise in the resolver's order.
+    /// </summary>
     public IPEndPoint[] Resolve()
     {
         int port = Port;
@@ -43,7 +45,7 @@ internal readonly record struct PeerAddress(string Host, int Port, bool IsSecure
         {
             return [new IPEndPoint(literal, port)];
         }
-        // IPv4 first: "localhost" to listen at means 127.0.0.1, as everywhere.
+        // IPv4 comes first, so that listening on "localhost" means 127.0.0.1, as users expect.
         return
         [
             .. Dns.GetHostAddresses(Host)
@@ -52,7 +54,7 @@ internal readonly record struct PeerAddress(string Host, int Port, bool IsSecure
         ];
     }
 
-    /// <summary>Opens a listening socket here.</summary>
+    /// <summary>Opens a listening socket at this address.</summary>
     public Socket Listen(int backlog)
     {
         try
@@ -61,7 +63,7 @@ internal readonly record struct PeerAddress(string Host, int Port, bool IsSecure
             Socket socket = new(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             try
             {
-                // On Unix .NET sets SO_REUSEADDR for a listener by itself: a restarted member gets its port back at
+                // On Unix, .NET sets SO_REUSEADDR for a listener by itself, so a restarted member gets its port back at
                 // once.
                 socket.Bind(endPoint);
                 socket.Listen(backlog);

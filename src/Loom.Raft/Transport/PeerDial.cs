@@ -4,14 +4,16 @@ using Loom.Platform;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>Dials a peer and hangs up.</summary>
+/// <summary>Opens and closes TCP connections to peers.</summary>
 internal static class PeerDial
 {
     /// <summary>
-    /// Tries the peer's URLs, resolved anew, one after the other: the first connection that works. "Refused" is thrown
-    /// only if every address refuses. A name may also stand for an address without a listener, and that does not prove
-    /// a death (E2).
+    /// Resolves the peer's URLs, tries each address in turn, and returns the first connection that succeeds.
     /// </summary>
+    /// <remarks>
+    /// The error is "connection refused" only if every address refuses. A name may also resolve to an address without a
+    /// listener, and a refusal there does not prove that the peer is dead (rule E2).
+    /// </remarks>
     /// <exception cref="SocketException">No address could be reached.</exception>
     public static (Socket Socket, PeerAddress At) Connect(IReadOnlyList<string> urls, long limit, Action<Socket> adopt)
     {
@@ -24,7 +26,7 @@ internal static class PeerDial
                 Socket socket = new(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
                 {
                     NoDelay = true,
-                    // On Linux the send timeout bounds connect too, which has none of its own.
+                    // On Linux the send timeout also limits connect, which has no timeout of its own.
                     SendTimeout = (int)(limit / 1_000_000),
                 };
                 try
@@ -52,7 +54,8 @@ internal static class PeerDial
     }
 
     /// <summary>
-    /// Ends a connection at once: a thread that is blocked in it wakes up. Null and ended connections are allowed.
+    /// Closes a connection at once, which wakes a thread that is blocked on it. The socket may be null or already
+    /// closed.
     /// </summary>
     public static void HangUp(Socket? socket)
     {
@@ -66,7 +69,7 @@ internal static class PeerDial
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It was not connected any more, or never.
+            // The socket was not connected.
         }
         socket.Dispose();
     }

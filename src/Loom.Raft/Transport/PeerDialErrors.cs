@@ -1,18 +1,18 @@
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Why a peer cannot be reached, at each of the two places where it is dialled by turns. The sending thread writes, any
-/// thread reads <see cref="Text"/>.
+/// Remembers why a peer cannot be reached, separately for its usual and its alternative URLs, which are dialled in
+/// turn. The sending thread updates it, and any thread may read <see cref="Text"/>.
 /// </summary>
 internal sealed class PeerDialErrors
 {
     private readonly string[] last = ["", ""];
     private volatile string text = "";
 
-    /// <summary>Empty: nothing is wrong, or nothing is known yet.</summary>
+    /// <summary>The current errors as one text. It is empty if nothing is wrong, or nothing is known yet.</summary>
     public string Text => text;
 
-    /// <summary>False: it was so at the last attempt at this place.</summary>
+    /// <summary>Records an error. Returns false if the last attempt at the same URLs had the same error.</summary>
     public bool IsNews(bool isElsewhere, string trouble)
     {
         int place = isElsewhere ? 1 : 0;

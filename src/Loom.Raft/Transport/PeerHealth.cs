@@ -4,8 +4,9 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Round-trip time, clock and silence of one peer. Fed by pings, which travel between all members at a fixed rate. They
-/// are too rare for a failover: that goes by heartbeats (Replica/FailureDetector). Takes time as an argument.
+/// Tracks one peer's round-trip time, its clock, and whether it has gone silent. The data comes from pings, which all
+/// members exchange at a fixed rate. Pings are too rare for a failover, which uses heartbeats instead
+/// (Replica/FailureDetector). The class takes the time as an argument.
 /// </summary>
 internal sealed class PeerHealth(long pingInterval)
 {
@@ -49,8 +50,9 @@ internal sealed class PeerHealth(long pingInterval)
         }
     }
 
-    /// <param name="pong">Its echo is not later than now.</param>
-    /// <param name="now">By the clock here.</param>
+    /// <summary>Records the round trip and the clock reading of a pong.</summary>
+    /// <param name="pong">The pong. Its echo must not be later than <paramref name="now"/>.</param>
+    /// <param name="now">The local monotonic time, in nanoseconds.</param>
     public void PongArrived(Pong pong, long now)
     {
         double sample = (now - pong.Echo) / 1e6;
@@ -63,7 +65,11 @@ internal sealed class PeerHealth(long pingInterval)
         }
     }
 
-    /// <summary>The longest of the last four round trips, and of the one under way, in ns. A link that loses packets looks far.</summary>
+    /// <summary>
+    /// Returns the longest of the last four round trips and the one in progress, in nanoseconds. So a link that loses
+    /// packets looks slow. The result is <see cref="QuorumRoundTrip.Unknown"/> if no pong has come yet, or the next one
+    /// is long overdue.
+    /// </summary>
     public long WorstRoundTrip(long now)
     {
         lock (gate)
@@ -76,8 +82,9 @@ internal sealed class PeerHealth(long pingInterval)
     }
 
     /// <summary>
-    /// Neither a ping nor a response has come for three intervals. The time is fixed, because a leader must know when each
-    /// member has missed a dead one (E8). Responses count, because the peer may have a longer interval.
+    /// Returns whether neither a ping nor a pong has come for three intervals. The time is fixed, because a leader must
+    /// know by when every member has noticed a dead one (rule E8). Pongs count too, because the peer may ping at a
+    /// longer interval.
     /// </summary>
     public bool HasMissedPings(long now)
     {

@@ -3,46 +3,50 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// How one side of a channel presents itself (N2, N5). It carries what formation needs to know of a member, so that no
-/// other protocol is needed before the first election.
+/// The message with which each side introduces itself at the start of a connection. It carries all that forming a
+/// cluster needs to know about a member, so no other protocol is needed before the first election (rules N2 and N5).
 /// </summary>
 internal sealed record PeerHello
 {
     /// <summary>
-    /// First byte of an encoded hello. It stays as it is as long as members may speak
-    /// <see cref="Model.FeatureLevel.First"/>: what a member says first must be understood by every other one.
+    /// The first byte of an encoded hello. It must not change while members may speak
+    /// <see cref="Model.FeatureLevel.First"/>, because every member must understand the first message of every other.
     /// </summary>
     private const byte Version = 1;
 
-    // A peer's claim ends up in the codec of configurations, which counts URLs in a byte.
+    // A peer's URLs end up in an encoded configuration, which stores their count in one byte.
     private const int MaxUrls = 255;
 
-    /// <summary>The versions of the protocol that the sender speaks. In the frame, not in the hello itself.</summary>
+    /// <summary>
+    /// The protocol versions that the sender speaks. They travel in the frame's header, not in the hello itself.
+    /// </summary>
     public ProtocolRange Speaks { get; init; } = ProtocolRange.Own;
 
     public required ChannelKind Channel { get; init; }
 
-    /// <summary>Keeps clusters apart before they have an id.</summary>
+    /// <summary>A hash of the cluster token, which keeps clusters apart before they have an id.</summary>
     public ulong TokenHash { get; init; }
 
-    /// <summary>Zero: this side has not formed yet.</summary>
+    /// <summary>The id of the sender's cluster, or 0 if the sender has not formed yet.</summary>
     public ulong ClusterId { get; init; }
 
     /// <summary>
-    /// Not formed: id of the cluster that the sender has agreed to form, which is on its disk; <see cref="Initial"/>
-    /// holds the incarnations. Zero: none, or formed.
+    /// The id of the cluster that the sender has durably agreed to form, whose incarnations are in
+    /// <see cref="Initial"/>. It is 0 if the sender has no proposal, or has formed.
     /// </summary>
     public ulong Proposal { get; init; }
 
     public MemberId From { get; init; }
 
-    /// <summary>Whom the sender believes to stand at this address.</summary>
+    /// <summary>The member that the sender expects at this address.</summary>
     public MemberId To { get; init; }
 
+    /// <summary>The random number that identifies the sender's data directory.</summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>
-    /// Random number of the sender's process: two processes with copies of one directory have the same incarnation.
+    /// A random number that identifies the sender's process. It tells apart two processes that run on copies of one
+    /// directory, and so have the same incarnation.
     /// </summary>
     public ulong Process { get; init; }
 
@@ -57,68 +61,79 @@ internal sealed record PeerHello
     public IReadOnlyList<string> ClientUrls { get; init; } = [];
 
     /// <summary>
-    /// Hash of the initial members and goal, without incarnations: sides whose lists differ refuse each other.
+    /// A hash of the initial members and the placement goal, without incarnations. Two sides whose hashes differ refuse
+    /// each other.
     /// </summary>
     public ulong ConfigurationHash { get; init; }
 
     /// <summary>
-    /// The incarnation that the sender's configuration, or its proposal, pins for <see cref="To"/>; zero: none.
+    /// The incarnation that the sender's configuration or proposal records for <see cref="To"/>, or 0 if there is none.
     /// </summary>
     public ulong PinnedForYou { get; init; }
 
     /// <summary>
-    /// Forming: the members as listed, of the proposal where there is one. Formed: those at the base of the log; of
-    /// record 0, voters with their incarnations.
+    /// The initial members. Before the sender has formed, they are those of its proposal, or else of its list.
+    /// Afterwards they are those at the base of its log. If that base is record 0, the voters have their incarnations.
     /// </summary>
     public IReadOnlyList<Member> Initial { get; init; } = [];
 
     /// <summary>
-    /// As "name=value": the settings of the configuration that <see cref="Initial"/> is of. Forming, without a
-    /// proposal: what the sender's options offer (E13).
+    /// The settings of the configuration that <see cref="Initial"/> comes from, each as "name=value". A sender that has
+    /// neither formed nor proposed sends the values of its options (rule E13).
     /// </summary>
     public IReadOnlyList<string> Settings { get; init; } = [];
 
     /// <summary>
-    /// The backup that the sender's cluster begins from, or that its directory was restored from; zero: none.
+    /// Identifies the backup from which the sender's cluster started, or from which its directory was restored. It is 0
+    /// if there is none.
     /// </summary>
     public ulong Origin { get; init; }
 
     /// <summary>
-    /// Not formed, and it must take no part in forming a cluster: its directory was of one, and is damaged or out of
-    /// date (E1).
+    /// True if the sender is not formed and must not help to form a cluster, because its directory belonged to a
+    /// cluster and is damaged or out of date (rule E1).
     /// </summary>
     public bool Seeking { get; init; }
 
-    /// <summary>Formed: how often the sender's directory was started (E1).</summary>
+    /// <summary>
+    /// How often the sender's directory was started, if the sender is formed. Peers use it to detect an old copy
+    /// (rule E1).
+    /// </summary>
     public ulong Starts { get; init; }
 
     /// <summary>
-    /// Formed: <see cref="Process"/> of the starts before this one, the latest first; bounded
-    /// (<see cref="StartCount.MaxEarlier"/>).
+    /// The <see cref="Process"/> numbers of a formed sender's earlier starts, the latest first. There are at most
+    /// <see cref="StartCount.MaxEarlier"/>.
     /// </summary>
     public IReadOnlyList<ulong> Earlier { get; init; } = [];
 
-    /// <summary>Formed: the last index of the sender's log (E1).</summary>
+    /// <summary>The last index in a formed sender's log. Peers use it to detect lost entries (rule E1).</summary>
     public long LastIndex { get; init; }
 
     /// <summary>
-    /// Formed: index of the newest configuration that the sender knows to be committed, if that holds the sender; -1:
-    /// it is in none yet.
+    /// The index of the newest configuration that a formed sender knows to be committed, if that configuration contains
+    /// the sender. It is -1 otherwise.
     /// </summary>
     public long ConfigurationIndex { get; init; } = -1;
 
-    /// <summary>Formed: the leader that the sender follows or is, with a quorum; none: it knows of none.</summary>
+    /// <summary>
+    /// The leader that a formed sender follows, or the sender itself if it leads with a quorum. It is None if the
+    /// sender knows no leader.
+    /// </summary>
     public MemberId Leader { get; init; }
 
-    /// <summary>Formed: the configuration in force at the sender; null: not formed.</summary>
+    /// <summary>The configuration in force at the sender, or null if the sender is not formed.</summary>
     public Configuration? Current { get; init; }
 
-    /// <summary>Formed: the clusters that the sender's was restored or recovered from, once it has had a leader (H4).</summary>
+    /// <summary>
+    /// The clusters from which the sender's cluster was restored or recovered. They are sent only once that cluster has
+    /// had a leader (rule H4).
+    /// </summary>
     public IReadOnlyList<EarlierCluster> Replaced { get; init; } = [];
 
     /// <summary>
-    /// In place of this member's own hello, for a caller that does not belong to the cluster: with the token's hash,
-    /// the ids and the incarnations he could come back in a member's name.
+    /// Returns an empty hello, for the response to a caller that does not belong to the cluster. With the token's hash,
+    /// the ids and the incarnations of a real hello, that caller could pose as a member.
     /// </summary>
     public static PeerHello Untold(ChannelKind channel) => new() { Channel = channel };
 
@@ -157,7 +172,8 @@ internal sealed record PeerHello
         });
     }
 
-    /// <exception cref="WireException">Not a hello of this version, or one that no member sends.</exception>
+    /// <summary>Decodes a hello. It does not set <see cref="Speaks"/>, which comes from the frame.</summary>
+    /// <exception cref="WireException">The bytes are not a valid hello of this version.</exception>
     public static PeerHello Decode(ref WireReader reader)
     {
         byte version = reader.Byte();
@@ -219,7 +235,10 @@ internal sealed record PeerHello
         }
     }
 
-    /// <summary>The initial members go into the cluster id. Client URLs and the mark of a stand-in must not change it.</summary>
+    /// <summary>
+    /// Returns the members without their client URLs and stand-in marks. The cluster id is a hash of the initial
+    /// members, and those two values must not change it.
+    /// </summary>
     private static Member[] AsListed(IReadOnlyList<Member> members) =>
         [.. members.Select(member => member with { ClientUrls = [], IsStandIn = false })];
 
@@ -227,93 +246,109 @@ internal sealed record PeerHello
         reader.List(4, static (ref item) => item.Text(), MaxUrls, "URLs of one member");
 }
 
-/// <summary>Why a channel was refused; the text says it in words. Values are on the wire: never renumber.</summary>
+/// <summary>
+/// Says whether a connection was accepted, or why not. The response also has the reason as text. The values are sent on
+/// the wire, so never renumber them.
+/// </summary>
 internal enum HelloVerdict : byte
 {
     Accepted = 1,
 
-    /// <summary>Another cluster's token or id.</summary>
+    /// <summary>The caller has the token or the id of another cluster.</summary>
     WrongCluster = 2,
 
-    /// <summary>Not the member that stands here, or one that is not listed.</summary>
+    /// <summary>
+    /// The caller expected another member at this address, or is not a member as the cluster lists it.
+    /// </summary>
     WrongMember = 3,
 
     /// <summary>The two sides list the members differently.</summary>
     ConfigurationDiffers = 4,
 
-    /// <summary>The cluster knows this name with another data directory (E1), and that one is heard.</summary>
+    /// <summary>
+    /// The cluster knows this name with another data directory, and that member is running (rule E1).
+    /// </summary>
     AlreadyRunning = 5,
 
     /// <summary>
-    /// The cluster knows this name with another data directory (E1): this one was emptied or replaced, and joins as a
-    /// new member.
+    /// The cluster knows this name with another data directory. The caller's directory was emptied or replaced, so it
+    /// must join as a new member (rule E1).
     /// </summary>
     Unpinned = 6,
 
-    /// <summary>This side speaks no such channel, or is closing.</summary>
+    /// <summary>This side does not offer the channel, or is closing.</summary>
     Unavailable = 7,
 
     /// <summary>
-    /// All is well, and they know each other now, but a channel comes later: once both have formed, and once the cluster has
-    /// written down whose directory has the member's id (E1).
+    /// Nothing is wrong, and the two sides now know each other, but it is too early for a channel. Both must have
+    /// formed first, and the cluster must have recorded which directory has the member's id (rule E1).
     /// </summary>
     Forming = 8,
 
     /// <summary>
-    /// The directory is an older copy, or lost the end of its log: it has forgotten what it promised (E1).
+    /// The directory is an old copy, or has lost the end of its log, so it lacks votes or acknowledged entries
+    /// (rule E1).
     /// </summary>
     Forgot = 9,
 
-    /// <summary>The configuration does not hold this member any more (E1).</summary>
+    /// <summary>The member was removed from the configuration (rule E1).</summary>
     Removed = 10,
 
-    /// <summary>The two sides were not restored from one backup.</summary>
+    /// <summary>The two sides were not restored from the same backup.</summary>
     OriginDiffers = 11,
 
     /// <summary>The cluster uses a newer version of the protocol than the member speaks.</summary>
     TooOld = 12,
 
-    /// <summary>The caller joins, and has asked for the cluster's token. The text is the token: never log it.</summary>
+    /// <summary>
+    /// The caller is joining, and has asked for the cluster's token. The text of the response is that token, so never
+    /// log it.
+    /// </summary>
     Token = 13,
 }
 
-/// <summary>The response to a hello; who refuses says why, and the other side logs it.</summary>
+/// <summary>
+/// The response to a hello, with the responder's own hello. A refusal has a reason, which the other side logs.
+/// </summary>
 internal sealed record HelloResponse(HelloVerdict Verdict, string Reason, PeerHello Self)
 {
-    /// <summary>The URLs of the peer that were dialled. Not on the wire.</summary>
+    /// <summary>The URLs at which the peer was dialled. This value is not sent on the wire.</summary>
     public IReadOnlyList<string> DialledAt { get; init; } = [];
 
-    /// <summary>The peer was dialled at an address where it only may be. Not on the wire.</summary>
+    /// <summary>
+    /// True if the peer was dialled at an alternative address, where it only may be. This value is not sent on the
+    /// wire.
+    /// </summary>
     public bool IsGuess { get; init; }
 
-    /// <summary>The reason is in this member's log already. Not on the wire.</summary>
+    /// <summary>True if this member has already logged the reason. This value is not sent on the wire.</summary>
     public bool IsTold { get; init; }
 }
 
 /// <summary>
-/// Who may connect: asked on the transport's threads, so implementations lock. Implemented by
-/// Bootstrap/ClusterFormation.
+/// Decides which peers may connect. The transport calls it from many threads, so an implementation must lock.
+/// Bootstrap/ClusterFormation implements it.
 /// </summary>
 internal interface IPeerGate
 {
-    /// <summary>How this member presents itself to a peer.</summary>
+    /// <summary>Returns the hello with which this member introduces itself to a peer.</summary>
     PeerHello Hello(MemberId to, ChannelKind channel);
 
     /// <summary>
-    /// Where the members of this name are, as this member's configurations have it; empty: none has it. Asked before
-    /// anything is believed of a hello (N2).
+    /// Returns the peer URLs that this member's configurations have for a name, or an empty list if the name is
+    /// unknown. The transport checks the caller's certificate against them before it believes the hello (rule N2).
     /// </summary>
     IReadOnlyList<string> UrlsOf(string name);
 
     /// <summary>
-    /// Checks who dialled us. <paramref name="news"/>: it said what we had not heard, so dialling it back is worth
-    /// while at once.
+    /// Checks the hello of a caller, and returns the response. <paramref name="news"/> is true if the hello said
+    /// something new, so that it is worth dialling the caller back at once.
     /// </summary>
     HelloResponse Validate(PeerHello hello, out bool news);
 
     /// <summary>
-    /// Learns what a peer that we dialled said. The verdict of both sides together: anything but Accepted and the
-    /// connection is closed.
+    /// Takes in the response of a peer that we have dialled, and returns the combined verdict of both sides. Unless
+    /// that is Accepted, the connection is closed.
     /// </summary>
     HelloResponse OnResponse(MemberId peer, HelloResponse response);
 }

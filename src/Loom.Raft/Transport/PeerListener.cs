@@ -8,11 +8,13 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Accepts peers' connections. Each gets a thread that does the handshake and then becomes the channel's receiving thread.
-/// Connections that have not said a valid hello are few and short-lived, so a port scan disturbs no member (N2).
-/// <see cref="ChannelSettings.MaxPendingHandshakes"/> limits them: when one too many comes, the address that holds most of
-/// them loses one.
+/// Accepts connections on the peer port. Each connection gets a thread, which performs the handshake and then becomes
+/// the channel's receiving thread.
 /// </summary>
+/// <remarks>
+/// Connections without a valid hello are few and short-lived, so a port scan disturbs no member (rule N2). If their
+/// number exceeds <see cref="ChannelSettings.MaxPendingHandshakes"/>, the address that has most of them loses one.
+/// </remarks>
 internal sealed class PeerListener : IDisposable
 {
     private readonly Socket listener;
@@ -24,7 +26,8 @@ internal sealed class PeerListener : IDisposable
     private readonly Queue<string> lastComplaints = new();
 
     /// <summary>
-    /// Apart from the other lines of the transport: a stranger who fills it hides nothing of the members.
+    /// The logger for refused callers. It has its own rate limit, so a stranger who floods it cannot hide the lines
+    /// about members.
     /// </summary>
     private readonly BoundedLog strangers;
     private readonly Signal pause = new();
@@ -86,8 +89,8 @@ internal sealed class PeerListener : IDisposable
                 {
                     return;
                 }
-                // Out of descriptors, or the connection was gone before we took it: never a reason to stop listening,
-                // and never a busy loop.
+                // The process is out of descriptors, or the connection ended before it was accepted. Keep listening,
+                // but pause so that this is no busy loop.
                 strangers.LogWarning(
                     RaftEvents.AcceptFailed,
                     "Accepting a member's connection failed: {Error}",
@@ -140,9 +143,12 @@ internal sealed class PeerListener : IDisposable
     }
 
     /// <summary>
-    /// The handshake. Null: the connection was refused, or the peer is unknown. An observer has no peer. Whatever a stranger's bytes cause here
-    /// ends the stranger's connection and nothing else.
+    /// Performs the handshake. Whatever a stranger's bytes cause here ends only that stranger's connection.
     /// </summary>
+    /// <returns>
+    /// The peer and its hello, or null if the connection was refused or the peer is unknown. For an observer, the peer
+    /// is null.
+    /// </returns>
     private (Peer?, PeerHello)? Admit(LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node, ref ChannelWire? wire)
     {
         Socket socket = node.Value.Connection;
@@ -184,7 +190,7 @@ internal sealed class PeerListener : IDisposable
         {
             return GreetObserver(wire, hello) && pending.Remove(node) ? (null, hello) : null;
         }
-        // Before the gate learns anything of what the hello claims.
+        // Check the certificate before the gate learns anything from the hello.
         if (PeerTls.Disagreement(wire, hello.Name, Whereabouts(hello)) is { } trouble)
         {
             ChannelHandshake.Respond(
@@ -225,8 +231,8 @@ internal sealed class PeerListener : IDisposable
             Complain($"{hello.Name} ({hello.From}): {response.Reason}");
             return null;
         }
-        // A snapshot's receiver may take nothing for a while, because its disk is slow; then its system has no room for
-        // more.
+        // A bulk channel gets a longer limit. The receiver of a snapshot may stop reading for a while because its disk
+        // is slow, and its socket buffer is then full.
         wire.EndHandshake(
             context.Settings.HandshakeLimit,
             hello.Channel is ChannelKind.Bulk or ChannelKind.Rpc
@@ -252,8 +258,9 @@ internal sealed class PeerListener : IDisposable
     }
 
     /// <summary>
-    /// Where the certificate must be good for (N2). A new id under a member's name would take that member's place (E1),
-    /// so it must be at home there, and not where it says.
+    /// Returns the URLs for whose hosts the caller's certificate must be valid (rule N2). A new id under a member's
+    /// name would replace that member (rule E1). So its certificate must match the member's configured URLs, and not
+    /// those that the caller claims.
     /// </summary>
     private IReadOnlyList<string> Whereabouts(PeerHello hello)
     {
@@ -299,8 +306,8 @@ internal sealed class PeerListener : IDisposable
     }
 
     /// <summary>
-    /// This thread is the transfer's for as long as it takes (N1): the owner sends a snapshot on it, or
-    /// serves requests.
+    /// Lends this thread to the transport's owner, which sends a snapshot or serves requests on it for as long as that
+    /// takes (rule N1).
     /// </summary>
     private void ServeBulk(ChannelWire wire, Peer peer, ChannelKind channel)
     {
@@ -325,8 +332,8 @@ internal sealed class PeerListener : IDisposable
     }
 
     /// <summary>
-    /// A member that is refused tries again twice a second: each trouble is logged when it changes. A stranger can
-    /// change it at will, so the lines are bounded too.
+    /// Logs a refusal, unless the same one was logged recently, because a refused member retries twice a second. A
+    /// stranger can vary the text at will, so the lines are rate-limited too.
     /// </summary>
     private void Complain(string complaint)
     {
@@ -353,7 +360,7 @@ internal sealed class PeerListener : IDisposable
         }
         catch (SocketException)
         {
-            // Gone already: its handshake will find that out.
+            // The connection has already ended. Its handshake will notice that.
             return null;
         }
     }

@@ -5,28 +5,32 @@ using Loom.Platform.Tls;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>A TLS handshake failed for a reason that an operator can mend; the text says it.</summary>
+/// <summary>Says that a TLS handshake failed for a reason that an operator can fix. The message says how.</summary>
 internal sealed class PeerTlsException(string message) : IOException(message);
 
-/// <summary>
-/// TLS of the channels (N1, N2): both ends show certificates, the handshake has one deadline and is made on the
-/// connection's own thread, and whose certificate it is must agree with whom the hello names.
-/// A member that speaks cleartext to a TLS port, or the reverse, is told so in words.
-/// </summary>
+/// <summary>Sets up TLS on the connections between members (rules N1 and N2).</summary>
+/// <remarks>
+/// Both ends show certificates, and a caller's certificate must match the member that its hello names. The handshake
+/// runs on the connection's own thread, under one deadline. A member that speaks cleartext to a TLS port, or the
+/// reverse, gets an error that says so.
+/// </remarks>
 internal static class PeerTls
 {
     private const byte HandshakeRecord = 0x16;
     private const byte AlertRecord = 0x15;
 
     /// <summary>
-    /// A fatal alert, "protocol version": what a cleartext caller gets from a TLS port, and knows it by.
+    /// A fatal TLS alert, "protocol version". A TLS port sends it to a cleartext caller, which recognizes the port by
+    /// it.
     /// </summary>
     private static ReadOnlySpan<byte> Alert => [AlertRecord, 3, 3, 0, 2, 2, 70];
 
-    /// <summary>Accepting side. Cleartext: <paramref name="files"/> is null.</summary>
-    /// <exception cref="PeerTlsException">The other side is set up wrongly.</exception>
-    /// <exception cref="IOException">Anything else than a handshake came.</exception>
-    /// <exception cref="SocketException">Broken, or silent.</exception>
+    /// <summary>
+    /// Performs the accepting side's TLS handshake, or accepts cleartext if <paramref name="files"/> is null.
+    /// </summary>
+    /// <exception cref="PeerTlsException">The other side is configured wrongly.</exception>
+    /// <exception cref="IOException">The caller sent something other than a handshake.</exception>
+    /// <exception cref="SocketException">The connection is broken or silent.</exception>
     public static ChannelWire Accept(Socket socket, TlsFiles? files, long deadline, Func<long> now)
     {
         int first = Peek(socket, deadline, now);
@@ -36,7 +40,8 @@ internal static class PeerTls
             {
                 return ChannelWire.Cleartext(socket);
             }
-            // The magic of a hello: who speaks TLS to us finds it in place of a response, and can say what it is.
+            // Send the magic bytes of a hello. The TLS caller finds them in place of a response, and can tell that this
+            // port is cleartext.
             Farewell(socket, ChannelHandshake.Magic, deadline, now);
             throw new PeerTlsException(
                 "it speaks TLS, and this port does not: its list of members has https:// where ours has http://"
@@ -58,10 +63,10 @@ internal static class PeerTls
             .WhileTrusted(files, check);
     }
 
-    /// <summary>Dialling side. Cleartext where the address says http.</summary>
-    /// <exception cref="PeerTlsException">The other side is set up wrongly, or this one is.</exception>
-    /// <exception cref="IOException">The handshake broke.</exception>
-    /// <exception cref="SocketException">Broken, or silent.</exception>
+    /// <summary>Performs the dialling side's TLS handshake, or returns a cleartext wire for an http address.</summary>
+    /// <exception cref="PeerTlsException">One of the two sides is configured wrongly.</exception>
+    /// <exception cref="IOException">The handshake failed.</exception>
+    /// <exception cref="SocketException">The connection is broken or silent.</exception>
     public static ChannelWire Dial(Socket socket, PeerAddress address, TlsFiles? files, long deadline, Func<long> now)
     {
         if (!address.IsSecure)
@@ -81,12 +86,11 @@ internal static class PeerTls
             .WhileTrusted(files, check);
     }
 
-    /// <summary>
-    /// N2: why the certificate does not belong to whom the hello names; null: it does, or none was asked for.
-    /// </summary>
-    /// <param name="wire">Behind its handshake.</param>
-    /// <param name="name">What the caller calls itself.</param>
-    /// <param name="urls">Where that member is reached.</param>
+    /// <summary>Checks that the caller's certificate is valid for the member that its hello names (rule N2).</summary>
+    /// <param name="wire">The connection, after its TLS handshake.</param>
+    /// <param name="name">The name that the caller claims.</param>
+    /// <param name="urls">The URLs at which that member is reached.</param>
+    /// <returns>The reason for a refusal, or null if the certificate matches or none was requested.</returns>
     public static string? Disagreement(ChannelWire wire, string name, IReadOnlyList<string> urls)
     {
         if (wire.Certificate is not { } certificate)
@@ -99,16 +103,16 @@ internal static class PeerTls
     }
 
     /// <summary>
-    /// A frame whose first bytes are a TLS record: what a member that dials in cleartext gets from a TLS port.
+    /// Returns whether the bytes start a TLS record, which is what a member gets if it dials a TLS port in cleartext.
     /// </summary>
     public static bool IsRecord(ReadOnlySpan<byte> bytes) => bytes is [AlertRecord or HandshakeRecord, 3, ..];
 
     /// <summary>
-    /// The deadline stays in force until the hellos are exchanged (<see cref="ChannelWire.EndHandshake"/>): a record of
-    /// TLS, too, can be sent byte by byte.
+    /// Runs a TLS handshake. The deadline stays in force until the hellos are exchanged
+    /// (<see cref="ChannelWire.EndHandshake"/>), because a caller can also send a TLS record byte by byte.
     /// </summary>
-    /// <exception cref="PeerTlsException">Whatever else fails in a handshake: a stranger's certificate can break the
-    /// code that looks at it, and that must not be this member's end.</exception>
+    /// <exception cref="PeerTlsException">The handshake failed. Unexpected errors become this one too, because a
+    /// stranger's certificate can break the code that examines it, and that must not stop this member.</exception>
     internal static ChannelWire Shake(
         Socket socket,
         long deadline,
@@ -159,8 +163,8 @@ internal static class PeerTls
     }
 
     /// <summary>
-    /// The last word to a caller, and then what he has sent is read: a socket that is closed with bytes unread resets
-    /// the connection, and the word is lost.
+    /// Sends some last bytes to a caller, and then reads all that the caller has sent. A socket that is closed with
+    /// unread bytes resets the connection, and the last bytes would be lost.
     /// </summary>
     private static void Farewell(Socket socket, ReadOnlySpan<byte> word, long deadline, Func<long> now)
     {
@@ -170,7 +174,7 @@ internal static class PeerTls
         while (now() < deadline && socket.Receive(unread) > 0) { }
     }
 
-    /// <summary>The first byte, which stays where it is.</summary>
+    /// <summary>Returns the first byte of the connection without consuming it.</summary>
     private static int Peek(Socket socket, long deadline, Func<long> now)
     {
         long left = deadline - now();

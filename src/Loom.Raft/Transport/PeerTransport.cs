@@ -4,9 +4,13 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// All connections of a member to its peers (N1, N2): a listener, and per peer a control and a forward channel, and one
-/// bulk channel for a snapshot of ours. Sends drop rather than wait. Peers come and go with the configuration (E4).
+/// Manages all connections between this member and its peers. It has the listeners, a control and a forward channel for
+/// each peer, and one bulk channel on which this member fetches a snapshot (rules N1 and N2).
 /// </summary>
+/// <remarks>
+/// A send never waits. If the peer is not connected or its queue is full, the message is dropped, and the sender
+/// retries. Peers are added and removed as the configuration changes (rule E4).
+/// </remarks>
 internal sealed class PeerTransport : IDisposable
 {
     private readonly TransportContext context;
@@ -18,7 +22,7 @@ internal sealed class PeerTransport : IDisposable
     private bool started;
     private bool closed;
 
-    /// <summary>Binds the listening addresses; nothing is accepted or dialled before <see cref="Start"/>.</summary>
+    /// <summary>Binds the listening addresses. Nothing is accepted or dialled before <see cref="Start"/>.</summary>
     /// <exception cref="RaftException">CannotOpen: an address cannot be used.</exception>
     public PeerTransport(
         MemberId self,
@@ -52,13 +56,13 @@ internal sealed class PeerTransport : IDisposable
         }
     }
 
-    /// <summary>The peers as they are now.</summary>
+    /// <summary>The current peers.</summary>
     public IEnumerable<PeerTarget> Targets => peers.Select(peer => peer.Target);
 
-    /// <summary>Dials the member that gives a snapshot.</summary>
+    /// <summary>Dials the member from which this one fetches a snapshot.</summary>
     public BulkDialler Bulk { get; }
 
-    /// <summary>For one line of requests. The caller ends its connections.</summary>
+    /// <summary>Returns a new dialler for one connection that carries requests. The caller must close it.</summary>
     public BulkDialler NewRpcDialler() => new(context, Find, ChannelKind.Rpc);
 
     public void Start()
@@ -81,8 +85,8 @@ internal sealed class PeerTransport : IDisposable
     }
 
     /// <summary>
-    /// From now on these are the peers: new ones are dialled, and who is not among them is hung up on. Who stays keeps
-    /// its connections, apart from those that lead to an address that it has left. Does not wait.
+    /// Sets the list of peers, without waiting. New peers are dialled, and those that are not listed are disconnected.
+    /// The others keep their connections, except those to an address that they have left.
     /// </summary>
     public void Reconcile(IReadOnlyList<PeerTarget> targets)
     {
@@ -110,7 +114,7 @@ internal sealed class PeerTransport : IDisposable
 
     public void Send(Message message) => _ = Find(message.To)?.Channel(ChannelKind.Control).Send(message);
 
-    /// <summary>All that goes to one peer is one write, as a rule.</summary>
+    /// <summary>Sends consensus messages. All messages to one peer usually go out in one write.</summary>
     public void Send(List<Message> messages)
     {
         foreach (Message message in messages)
@@ -127,7 +131,10 @@ internal sealed class PeerTransport : IDisposable
 
     public bool IsUp(MemberId peer, ChannelKind channel) => Find(peer)?.IsUp(channel) ?? false;
 
-    /// <summary>Why a peer is not connected, as last seen; empty: it is, or nothing is known yet.</summary>
+    /// <summary>
+    /// Returns the last known reason why a peer is not connected. The text is empty if the peer is connected, or
+    /// nothing is known yet.
+    /// </summary>
     public string ProblemOf(MemberId id) => Find(id)?.Channel(ChannelKind.Control).Problem ?? "";
 
     public Model.ClockReading ClockOf(MemberId id) => Find(id)?.Health.Clock ?? default;
@@ -138,15 +145,17 @@ internal sealed class PeerTransport : IDisposable
             ? peer.Health.WorstRoundTrip(context.Now())
             : QuorumRoundTrip.Unknown;
 
-    /// <summary>The peer is connected, and its pings or its responses arrive.</summary>
+    /// <summary>Returns whether the peer is connected, and its pings or pongs are arriving.</summary>
     public bool Hears(MemberId id) =>
         Find(id) is { } peer && peer.IsUp(ChannelKind.Control) && !peer.Health.HasMissedPings(context.Now());
 
-    /// <summary>Connected, and the round trip in ms (NaN: unknown).</summary>
+    /// <summary>
+    /// Returns whether the peer is connected, and its round-trip time in milliseconds, which is NaN if unknown.
+    /// </summary>
     public (bool Connected, double Rtt) StatusOf(MemberId id) =>
         Find(id) is { } peer ? (peer.IsUp(ChannelKind.Control), peer.Health.RttMilliseconds) : (false, double.NaN);
 
-    /// <summary>Asks every peer's channels to try again now: what this member has to say has changed.</summary>
+    /// <summary>Makes all unconnected channels dial at once, because this member's hello has changed.</summary>
     public void Redial()
     {
         foreach (Peer peer in peers)
@@ -155,11 +164,11 @@ internal sealed class PeerTransport : IDisposable
         }
     }
 
-    /// <summary>Breaks the connections with a peer: it must shake hands again.</summary>
+    /// <summary>Closes the connections with a peer, so that it must pass the handshake again.</summary>
     public void HangUp(MemberId peer) => Find(peer)?.HangUp();
 
     /// <summary>
-    /// Closes the port and breaks every connection, without waiting for the threads. More than once is fine.
+    /// Closes the port and all connections, without waiting for their threads. It may be called more than once.
     /// </summary>
     public void Close()
     {

@@ -5,8 +5,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The frames of a <see cref="BulkConnection"/>, for a thread that serves many connections. No call waits.
-/// One thread uses it. Each call may throw an <see cref="IOException"/> or a <see cref="SocketException"/>.
+/// Sends and receives the same frames as a <see cref="BulkConnection"/>, but never blocks, so that one thread can serve
+/// many connections. One thread uses it. Each call may throw an <see cref="IOException"/> or a
+/// <see cref="SocketException"/>.
 /// </summary>
 internal sealed class PolledConnection : IDisposable
 {
@@ -17,7 +18,9 @@ internal sealed class PolledConnection : IDisposable
     private readonly FrameReader frames = FrameReader.OfObserver();
     private Task<int>? decrypting;
 
-    /// <param name="wire">Behind its handshake. This connection owns it and its socket from now on.</param>
+    /// <summary>
+    /// Takes over a connection whose handshake is complete. This object owns the wire and its socket from now on.
+    /// </summary>
     public PolledConnection(ChannelWire wire)
     {
         this.wire = wire;
@@ -30,18 +33,22 @@ internal sealed class PolledConnection : IDisposable
     /// <inheritdoc cref="ChannelWire.Certificate"/>
     public X509Certificate2? Certificate => wire.Certificate;
 
-    /// <summary>The system has taken all that was given. The owner sends only then, which bounds the queue.</summary>
+    /// <summary>
+    /// True if the system has accepted all that was sent. The owner sends more only then, which bounds the queue.
+    /// </summary>
     public bool IsIdle => outgoing.Count == 0 && !stream.IsBlocked;
 
-    /// <summary><see cref="Receive"/> may have a message without a wait for the socket.</summary>
+    /// <summary>True if <see cref="Receive"/> may find a message without another wait for the socket.</summary>
     public bool IsReadable { get; set; } = true;
 
     /// <summary>Queues a message without a copy, so many connections can share its parts.</summary>
     public void Send(FrameKind kind, params IReadOnlyList<ReadOnlyMemory<byte>> parts) =>
         outgoing.Enqueue(new OutgoingMessage(kind, parts));
 
-    /// <summary>Gives the system about one longest frame, so that the other connections get their turn.</summary>
-    /// <param name="scratch">Is overwritten.</param>
+    /// <summary>
+    /// Writes about one full frame of the queued messages and no more, so that the other connections get their turn.
+    /// </summary>
+    /// <param name="scratch">A buffer, which this call overwrites.</param>
     public void Flush(WireWriter scratch)
     {
         stream.Flush();
@@ -59,7 +66,10 @@ internal sealed class PolledConnection : IDisposable
         (tls ?? (Stream)stream).Write(scratch.Written);
     }
 
-    /// <summary>Takes one frame at most. Null: no whole message yet. The body is valid until the next call.</summary>
+    /// <summary>
+    /// Processes at most one frame. Returns the message that it completes, or null if there is none yet. The body is
+    /// valid until the next call.
+    /// </summary>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body)? Receive(int mostBytes)
     {
         if (!frames.TryTake(mostBytes, out (FrameKind, ReadOnlyMemory<byte>)? message, out _))
@@ -76,7 +86,7 @@ internal sealed class PolledConnection : IDisposable
         wire.Dispose();
     }
 
-    /// <summary>False: nothing has come.</summary>
+    /// <summary>Reads from the socket into the frame buffer. Returns false if nothing has arrived.</summary>
     private bool Fill()
     {
         int? read = tls is null ? stream.Receive(frames.MakeRoom().Span) : Decrypt(tls);
@@ -84,7 +94,10 @@ internal sealed class PolledConnection : IDisposable
         return read is not null;
     }
 
-    /// <summary>The synchronous read of SslStream cannot pause inside a record. This one can, and runs on this thread.</summary>
+    /// <summary>
+    /// Reads decrypted bytes, or returns null if there are none yet. It uses the asynchronous read of SslStream,
+    /// because the synchronous one cannot pause inside a TLS record. That read still runs on this thread.
+    /// </summary>
     private int? Decrypt(SslStream secured)
     {
         stream.Resume();

@@ -4,8 +4,9 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// A socket that never blocks, as a stream for SslStream. It keeps what the system does not take. A read that finds
-/// nothing stays pending, and <see cref="Resume"/> completes it on the calling thread. One thread uses it.
+/// Presents a non-blocking socket as a stream for SslStream. It buffers the bytes that the system does not accept at
+/// once. A read that finds nothing stays pending, and <see cref="Resume"/> completes it on the calling thread. One
+/// thread uses it.
 /// </summary>
 internal sealed class PolledStream : ForwardOnlyStream
 {
@@ -24,7 +25,9 @@ internal sealed class PolledStream : ForwardOnlyStream
 
     public override bool CanWrite => true;
 
-    /// <summary>The owner writes no more while this is true. That bounds the memory.</summary>
+    /// <summary>
+    /// True while bytes are buffered. The owner must not write more meanwhile, which bounds the memory.
+    /// </summary>
     public bool IsBlocked => unsent.Length > 0;
 
     public override void Write(ReadOnlySpan<byte> buffer) => unsent.Bytes(IsBlocked ? buffer : buffer[Send(buffer)..]);
@@ -49,7 +52,7 @@ internal sealed class PolledStream : ForwardOnlyStream
         return new(pending.Value.Done.Task);
     }
 
-    /// <summary>The socket has bytes, or has ended.</summary>
+    /// <summary>Completes the pending read, if the socket now has bytes or has ended.</summary>
     public void Resume()
     {
         if (pending is var (buffer, done) && Receive(buffer.Span) is { } read)
@@ -59,10 +62,13 @@ internal sealed class PolledStream : ForwardOnlyStream
         }
     }
 
-    /// <summary>Null: nothing has come. 0: the other side has ended.</summary>
+    /// <summary>
+    /// Reads without blocking. Returns the number of bytes, 0 if the other side has closed the connection, or null if
+    /// nothing has arrived.
+    /// </summary>
     public int? Receive(Span<byte> buffer)
     {
-        // SslStream asks with an empty buffer whether a read is worth its memory.
+        // SslStream first reads into an empty buffer, to learn whether a real buffer is worth allocating.
         if (buffer.IsEmpty)
         {
             return 0;

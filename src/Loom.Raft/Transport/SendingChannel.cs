@@ -7,12 +7,15 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The sending half of a channel to one peer: a thread that dials, shakes hands, and writes what waits, many messages in
-/// one write (N1).
-/// Each side dials its own sending connection and only reads from the other's: no side has to wait for the other to
-/// reconnect, there is no rule about who dials, and a member that restarts is heard as soon as it speaks. The price is
-/// a second connection per channel, and that a loss is seen on the incoming one first (see <see cref="Peer"/>).
+/// The sending half of a channel to one peer. Its thread connects, performs the handshake, writes the waiting messages,
+/// and reconnects with backoff after a failure (rule N1).
 /// </summary>
+/// <remarks>
+/// Each side dials the connection on which it sends, and only reads from the other side's connection. So no rule is
+/// needed about who dials, no side waits for the other to reconnect, and a restarted member is heard as soon as it
+/// sends. The price is a second connection for each channel, and that a dead peer is first noticed on the incoming one
+/// (see <see cref="Peer"/>).
+/// </remarks>
 internal sealed class SendingChannel : IDisposable
 {
     private readonly Peer peer;
@@ -25,7 +28,7 @@ internal sealed class SendingChannel : IDisposable
     private Socket? socket;
     private long pongToSend;
 
-    /// <summary>Something waits for <see cref="Push"/>. Of the loop.</summary>
+    /// <summary>True if a queued message waits for <see cref="Push"/>. Only the loop uses this field.</summary>
     private bool hasWaiting;
     private volatile bool stopping;
     private volatile bool connected;
@@ -34,11 +37,11 @@ internal sealed class SendingChannel : IDisposable
     private readonly PeerDialErrors complaints = new();
     private volatile IReadOnlyList<string>? reachedAt;
 
-    /// <summary>Where the peer is dialled. Of the sending thread, as the two below.</summary>
+    /// <summary>The peer's addresses. Only the sending thread uses this field and the next two.</summary>
     private PeerTarget target;
     private bool isElsewhere;
 
-    /// <summary>The peer itself responded to the last attempt, whatever it said.</summary>
+    /// <summary>True if the peer itself responded to the last attempt, even with a refusal.</summary>
     private bool isThere;
     private readonly SeededRandom jitter;
 
@@ -55,20 +58,29 @@ internal sealed class SendingChannel : IDisposable
 
     public bool Connected => connected;
 
-    /// <summary>Why there is no connection, as last seen; empty: there is one, or nothing is known yet.</summary>
+    /// <summary>
+    /// The last known reason why there is no connection. It is empty if there is one, or nothing is known yet.
+    /// </summary>
     public string Problem => connected ? "" : complaints.Text;
 
-    /// <summary>The connection, while there is one: not the one that is being dialled.</summary>
+    /// <summary>
+    /// The socket of the established connection, or null if there is none or it is still being dialled.
+    /// </summary>
     public Socket? Current => connected ? Volatile.Read(ref socket) : null;
 
-    /// <summary>The URLs at which it was reached last; null: at none of those where it is now.</summary>
+    /// <summary>
+    /// The URLs at which the peer was last reached, or null if it has not been reached since its URLs were set.
+    /// </summary>
     public IReadOnlyList<string>? ReachedAt => reachedAt;
 
     private IReadOnlyList<string> Place => isElsewhere ? target.Elsewhere : target.Urls;
 
     public void Start() => thread.Start();
 
-    /// <summary>False: not connected, or the queue is full. The message is dropped; its sender asks again.</summary>
+    /// <summary>
+    /// Sends a message without waiting. Returns false if the channel is not connected or its queue is full. The message
+    /// is then dropped, and its sender must retry.
+    /// </summary>
     public bool Send(object message)
     {
         if (!Enqueue(message))
@@ -79,7 +91,9 @@ internal sealed class SendingChannel : IDisposable
         return true;
     }
 
-    /// <summary>As <see cref="Send"/>, but the message may wait for <see cref="Push"/>.</summary>
+    /// <summary>
+    /// Queues a message like <see cref="Send"/>, but it may not leave until <see cref="Push"/> is called.
+    /// </summary>
     public bool Enqueue(object message)
     {
         bool waits = connected && writer.TryEnqueue(message);
@@ -87,7 +101,7 @@ internal sealed class SendingChannel : IDisposable
         return waits;
     }
 
-    /// <summary>Sends what waits, or has the channel's thread send it.</summary>
+    /// <summary>Sends the queued messages, or wakes the channel's thread to send them.</summary>
     public void Push()
     {
         if (!hasWaiting)
@@ -101,7 +115,9 @@ internal sealed class SendingChannel : IDisposable
         }
     }
 
-    /// <summary>Returns the peer's ping on our own connection; only the newest matters.</summary>
+    /// <summary>
+    /// Answers the peer's ping on this connection. If several pings wait, only the newest is answered.
+    /// </summary>
     public void Pong(long stamp)
     {
         Interlocked.Exchange(ref pongToSend, stamp);
@@ -109,8 +125,8 @@ internal sealed class SendingChannel : IDisposable
     }
 
     /// <summary>
-    /// The peer has just dialled us, so it is there: no more back-off, and an attempt that still waits for its first
-    /// response begins anew, for that packet was lost.
+    /// Ends the backoff and dials at once, for example because the peer has just dialled us. An attempt that still
+    /// waits to connect is restarted, because its first packet was probably lost.
     /// </summary>
     public void DialNow()
     {
@@ -129,7 +145,7 @@ internal sealed class SendingChannel : IDisposable
         signal.Set();
     }
 
-    /// <summary>The peer may be at another address than before.</summary>
+    /// <summary>Makes the sending thread check the peer's address, which may have changed.</summary>
     public void TickAgain()
     {
         DialNow();
@@ -137,8 +153,8 @@ internal sealed class SendingChannel : IDisposable
     }
 
     /// <summary>
-    /// That connection is known to be dead: the sending thread finds out now and not at its next write. Nothing happens
-    /// when there is another one by now.
+    /// Closes a connection that is known to be dead, so that the sending thread notices now and not at its next write.
+    /// It does nothing if another connection has replaced that one.
     /// </summary>
     public void Break(Socket? dead)
     {
@@ -153,7 +169,9 @@ internal sealed class SendingChannel : IDisposable
         signal.Set();
     }
 
-    /// <summary>Stops; the thread ends within the handshake limit. <see cref="Join"/> waits for it.</summary>
+    /// <summary>
+    /// Stops the channel. Its thread ends within the handshake limit, and <see cref="Join"/> waits for that.
+    /// </summary>
     public void Dispose()
     {
         stopping = true;
@@ -193,7 +211,7 @@ internal sealed class SendingChannel : IDisposable
             }
             catch (SocketException e) when (upSince == 0)
             {
-                // A member that joins reads in its log of members that had no address yet.
+                // A joining member may find members in its log that had no address yet. That is not worth a warning.
                 if (Place.Count > 0)
                 {
                     Complain($"cannot reach it at {string.Join(", ", Place)}: {e.Message}");
@@ -201,8 +219,8 @@ internal sealed class SendingChannel : IDisposable
             }
             catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or RaftException)
             {
-                // RaftException: an address that a configuration brought cannot be used; that is that peer's trouble
-                // alone.
+                // A RaftException means that an address from the configuration is unusable. That affects only this
+                // peer.
                 if (upSince == 0)
                 {
                     Complain(e.Message);
@@ -217,8 +235,8 @@ internal sealed class SendingChannel : IDisposable
             {
                 isElsewhere = !isElsewhere && target.Elsewhere.Count > 0;
             }
-            // A refusal shows after connecting, so only a connection that lasted resets the back-off; one that lasted
-            // and broke is dialled again at once (E2).
+            // A refusal comes only after the connect, so only a connection that has lasted resets the backoff. When
+            // such a connection breaks, it is dialled again at once (rule E2).
             failures = upSince != 0 && context.Now() - upSince > 1_000_000_000 ? 0 : failures + 1;
             if (failures > 0)
             {
@@ -249,7 +267,10 @@ internal sealed class SendingChannel : IDisposable
         }
     }
 
-    /// <summary>Takes over where the peer is now. False: the present connection is with an address that it has left.</summary>
+    /// <summary>
+    /// Adopts the peer's current addresses. Returns false if the present connection leads to an address that the peer
+    /// has left.
+    /// </summary>
     private bool Follow()
     {
         PeerTarget now = peer.Target;
@@ -274,7 +295,8 @@ internal sealed class SendingChannel : IDisposable
         HelloResponse outcome = context.Gate.OnResponse(peer.Target.Id, response);
         if (outcome.Verdict == HelloVerdict.Forming)
         {
-            // It was reached, so earlier trouble is over. What it waits for is told by formation itself.
+            // The peer was reached, so earlier errors are over. The code that forms the cluster logs what it is waiting
+            // for.
             complaints.Forget();
             throw new WireException("");
         }
@@ -292,7 +314,8 @@ internal sealed class SendingChannel : IDisposable
     }
 
     /// <summary>
-    /// With TLS 1.3 who refuses our certificate says so only behind our half of the handshake, or just hangs up.
+    /// Exchanges the hellos. With TLS 1.3, a peer that refuses our certificate says so only after our half of the TLS
+    /// handshake, or just disconnects. So an error here is reported as a possible refusal.
     /// </summary>
     private HelloResponse Ask(ChannelWire wire, long deadline)
     {
@@ -308,7 +331,7 @@ internal sealed class SendingChannel : IDisposable
         }
     }
 
-    /// <summary>Makes the socket known before it blocks, so that <see cref="Dispose"/> can end the wait.</summary>
+    /// <summary>Registers the socket before it blocks, so that <see cref="Dispose"/> can end the wait.</summary>
     private void Adopt(Socket dialling)
     {
         lock (socketGate)
@@ -357,8 +380,10 @@ internal sealed class SendingChannel : IDisposable
         }
     }
 
-    /// <param name="failures">In a row.</param>
-    /// <param name="begun">When the last attempt began: one that waited in vain has been the pause already.</param>
+    /// <summary>Waits before the next attempt to connect, with exponential backoff and jitter.</summary>
+    /// <param name="failures">The number of attempts that have failed in a row.</param>
+    /// <param name="begun">The start of the last attempt. The pause counts from there, so an attempt that timed out has
+    /// already served as the pause.</param>
     private void BackOff(int failures, long begun)
     {
         long most = Math.Min(context.Settings.BackOffMost, context.Settings.BackOffFirst << Math.Min(failures, 10));
@@ -370,8 +395,8 @@ internal sealed class SendingChannel : IDisposable
     }
 
     /// <summary>
-    /// Each trouble is logged when it changes, not at every attempt. An attempt that was ended for a better one is
-    /// none.
+    /// Logs an error when it differs from the last one, and not at every attempt. An attempt that <see cref="DialNow"/>
+    /// has aborted is not logged.
     /// </summary>
     private void Complain(string trouble)
     {
@@ -379,7 +404,7 @@ internal sealed class SendingChannel : IDisposable
         {
             return;
         }
-        // Both channels have the same trouble, as a rule: it is said once.
+        // Both channels usually have the same error, so only the control channel logs it.
         if (kind == ChannelKind.Forward && !peer.Channel(ChannelKind.Control).Connected)
         {
             return;

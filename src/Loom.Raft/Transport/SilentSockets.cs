@@ -3,25 +3,27 @@ using Loom.Platform;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>
-/// Ends a connection whose packets are not acknowledged any more. A network that drops them says nothing, and TCP waits
-/// twice as long before each new try: a cut of a minute would go on for up to another one after its end. So the system
-/// closes the connection after the channel's silence limit, and the channel is dialled anew.
-/// </summary>
+/// <summary>Makes the system close a connection whose packets are no longer acknowledged.</summary>
+/// <remarks>
+/// A network that drops packets reports no error, and TCP doubles its pause before each retry. So an outage of a minute
+/// could last up to another minute after the network is back. Closing the connection after the channel's silence limit
+/// avoids that, because the channel then dials again.
+/// </remarks>
 internal static class SilentSockets
 {
     /// <summary>
-    /// The first probe of an idle connection, and the pause between two, in seconds: the shortest that there are.
+    /// The idle time before the first keep-alive probe, and between two probes, in seconds. It is the smallest possible
+    /// value.
     /// </summary>
     private const int ProbeSeconds = 1;
 
     /// <summary>
-    /// From now on the connection ends when the other side's system has acknowledged nothing for so long (ns), or has
-    /// had no room for what is sent.
+    /// Sets the socket to end when the other side has acknowledged nothing, or has had no room for what is sent, for
+    /// this many nanoseconds.
     /// </summary>
     public static void EndAfter(Socket socket, long silence)
     {
-        // A side that only receives has nothing that could stay unacknowledged: it probes.
+        // A side that only receives sends nothing that could stay unacknowledged, so it needs keep-alive probes.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, ProbeSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeSeconds);
@@ -30,7 +32,7 @@ internal static class SilentSockets
             SocketOptionName.TcpKeepAliveRetryCount,
             (int)Math.Clamp(silence / 1_000_000_000, 1, 100)
         );
-        // Other systems have no such option, or count otherwise: there the pauses of TCP remain.
+        // Other systems lack this option, or count differently. On them, the long pauses of TCP remain.
         if (NativeCalls.IsLinux)
         {
             (int level, int name) = NativeCalls.TcpUserTimeout;

@@ -3,20 +3,22 @@ using System.Net.Sockets;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>Lets one thread wait for many connections, without the thread pool (N1).</summary>
+/// <summary>Lets one thread wait for many connections, without the thread pool (rule N1).</summary>
 internal sealed class SocketPoller : IDisposable
 {
     private const int Awake = 0;
     private const int IsSet = 1;
     private const int Sleeping = 2;
 
-    // Only a socket can end a wait for sockets on every system. This one is connected to itself, and hears no other.
+    // Only a socket can interrupt a wait for sockets on every system. This one is connected to itself, so it receives
+    // from no other.
     private readonly Socket waker = new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
     private readonly Dictionary<Socket, PolledConnection> reading = [];
     private readonly List<Socket> readable = [];
     private readonly List<Socket> writable = [];
     private int state;
 
+    /// <summary>Creates a poller, which uses one socket of its own.</summary>
     /// <exception cref="SocketException">The process has no descriptor left.</exception>
     public SocketPoller()
     {
@@ -33,7 +35,7 @@ internal sealed class SocketPoller : IDisposable
         }
     }
 
-    /// <summary>Any thread. Ends the wait, now or the next one.</summary>
+    /// <summary>Ends the current wait, or else the next one. Any thread may call it.</summary>
     public void Wake()
     {
         try
@@ -49,7 +51,10 @@ internal sealed class SocketPoller : IDisposable
         }
     }
 
-    /// <summary>The next wait also ends when the connection has bytes, or has space for those that it holds back.</summary>
+    /// <summary>
+    /// Adds a connection to the next wait. The wait then ends when the connection can send what it holds back, or, if
+    /// <paramref name="receives"/> is true, when it has bytes to read.
+    /// </summary>
     public void Watch(PolledConnection connection, bool receives)
     {
         if (receives)
@@ -64,7 +69,10 @@ internal sealed class SocketPoller : IDisposable
         }
     }
 
-    /// <summary>Sets <see cref="PolledConnection.IsReadable"/>. The system rounds the time up to milliseconds.</summary>
+    /// <summary>
+    /// Waits for the watched connections, and sets <see cref="PolledConnection.IsReadable"/> on those that have bytes.
+    /// The timeout is rounded up to milliseconds.
+    /// </summary>
     public void Wait(long nanoseconds)
     {
         bool sleeps = nanoseconds > 0 && Interlocked.CompareExchange(ref state, Sleeping, Awake) == Awake;

@@ -4,18 +4,26 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// A socket as a stream for SslStream, with a deadline for a whole handshake: a socket's own limit is for one receive,
-/// so one byte a second would keep a handshake alive. Synchronous only.
+/// Presents a blocking socket as a stream for SslStream, with one deadline for a whole handshake. A socket's own
+/// timeout applies to each receive, so a caller could keep a handshake alive with one byte a second. Only synchronous
+/// calls work, until <see cref="Polled"/> is set.
 /// </summary>
 internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyStream
 {
-    /// <summary>Monotonic ns; 0: the socket's own limits count.</summary>
+    /// <summary>
+    /// The monotonic time at which reads and writes fail, in nanoseconds. If it is 0, the socket's own timeouts apply.
+    /// </summary>
     public long Deadline { get; set; }
 
-    /// <summary>The first byte that came: tells TLS from cleartext. -1: none yet.</summary>
+    /// <summary>
+    /// The first byte that was received, which tells TLS from cleartext, or -1 if there was none yet.
+    /// </summary>
     public int FirstByte { get; private set; } = -1;
 
-    /// <summary>Takes all reads and writes from now on. SslStream cannot be given another stream.</summary>
+    /// <summary>
+    /// The non-blocking stream that takes all writes and asynchronous reads once it is set. This detour is needed
+    /// because an SslStream cannot be given another inner stream.
+    /// </summary>
     public PolledStream? Polled { get; set; }
 
     public override bool CanRead => true;

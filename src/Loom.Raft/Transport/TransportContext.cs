@@ -4,7 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// What every part of the transport shares. Tls: of https peer URLs; null: this member has no certificate.
+/// The settings and services that all parts of the transport share. <paramref name="Tls"/> has the files for https peer
+/// URLs, and is null if this member has no certificate.
 /// </summary>
 internal sealed record TransportContext(
     ChannelSettings Settings,
@@ -17,12 +18,14 @@ internal sealed record TransportContext(
 )
 {
     /// <summary>
-    /// Small stacks: there are four threads per peer. The deepest that they do is a step of the loop, or a TLS
-    /// handshake with its chain of certificates.
+    /// The stack size of a transport thread. It is small because there are four threads for each peer. Their deepest
+    /// work is a step of the loop, or a TLS handshake with its chain of certificates.
     /// </summary>
     private const int StackBytes = 1024 * 1024;
 
-    /// <summary>A thread whose failure reaches the owner instead of ending the process.</summary>
+    /// <summary>
+    /// Creates a background thread whose exception is reported to the transport's owner, and does not end the process.
+    /// </summary>
     public Thread NewThread(string name, Action run) =>
         new(
             () =>

@@ -9,27 +9,31 @@ using Loom.Store.State;
 namespace Loom.Store.Access;
 
 /// <summary>
-/// One identity before the store: finds out who calls, signs what is proposed, and checks what is read. The rules are
-/// <see cref="Authorization"/>'s; here is only when they are asked.
-/// A write is checked when it is applied. It is also checked before, and once more after all that was committed is
-/// applied here, so that what is forbidden costs the log nothing and what was just permitted works.
+/// Stands between one identity and the replica. It finds out who calls, names that user in each proposed command, and
+/// checks each read.
 /// </summary>
+/// <remarks>
+/// <see cref="Authorization"/> has the rules, and this class only decides when to ask them. The check of a write that
+/// counts is the one in apply. But a write is also checked before it is proposed, so that a forbidden one costs no log
+/// entry. If that check fails, it is repeated after a read barrier, so that a permission that was just granted works.
+/// </remarks>
 internal sealed class CallerAccess
 {
     /// <summary>
-    /// Users and roles may change while a call is under way, and then it is checked again; so often, then the caller is
-    /// told.
+    /// The max number of attempts of one call. A call is checked again if users or roles change while it is under way,
+    /// and fails after this many attempts.
     /// </summary>
     private const int MaxTries = 8;
 
-    // Null: the embedding process itself, which has every right.
+    // Null stands for the embedding process itself, which has every right.
     private readonly LoomIdentity? identity;
 
-    // The token that was shown, once it was found to be good. So a call that waits for hours (a watch, a lock, an
-    // election) goes on when its token's time is over; what ends the token in the state ends the call as well (A3).
+    // The caller's token, once it has been found valid. Remembering it lets a call that waits for hours (a watch, a
+    // lock, an election) outlast the token's TTL. A change of the state that revokes the token still ends the call
+    // (rule A3).
     private KnownToken? known;
 
-    /// <summary>The embedding process itself.</summary>
+    /// <summary>Creates the access of the embedding process itself.</summary>
     public CallerAccess(StoreReplica replica)
         : this(replica, new PasswordHashes(replica.Options.PasswordCost), null) { }
 
@@ -40,43 +44,50 @@ internal sealed class CallerAccess
         this.identity = identity;
     }
 
-    /// <summary>The place of this caller's one write in the session of a client. Null: the member numbers the writes.</summary>
+    /// <summary>
+    /// The session and number that a client has given this caller's one write, or null if the member numbers the
+    /// writes.
+    /// </summary>
     private ClientWrite? Write { get; init; }
 
-    /// <summary>What is called.</summary>
+    /// <summary>The replica that the calls go to.</summary>
     public StoreReplica Replica { get; }
 
-    /// <summary>Passwords take turns, those of all callers together.</summary>
+    /// <summary>The password hasher, whose queue all callers share.</summary>
     public PasswordHashes Passwords { get; }
 
-    /// <summary>The caller is the embedding process, which is not checked.</summary>
+    /// <summary>True if the caller is the embedding process, whose calls are not checked.</summary>
     public bool Trusts => identity is null;
 
     /// <summary>
-    /// The embedding process knows by its own means who calls, such as by a certificate: that user needs no password.
+    /// True if the embedding process has identified the user by its own means, such as a certificate. That user needs
+    /// no password.
     /// </summary>
     public bool IsVouchedFor => CertifiedUser is not null;
 
-    /// <summary>The user of <see cref="IsVouchedFor"/>.</summary>
+    /// <summary>The name of the user that the embedding process vouches for, or null.</summary>
     public string? CertifiedUser => identity?.User;
 
     /// <summary>
-    /// Users and roles as this member has published them, also while it serves no read. A write that it passes on is
-    /// checked in apply. These users and roles also decide which callers may see the member's status.
-    /// A member that has no state yet knows no users. So it tells its status to every caller, and its reads give the
-    /// reason (S4).
+    /// The users and roles as this member has published them. They are available even while the member serves no reads,
+    /// because a write that it forwards is checked in apply anyway.
     /// </summary>
+    /// <remarks>
+    /// They also decide which callers may see the member's status. A member that has no state yet knows no users, so it
+    /// shows its status to every caller, and its reads fail with the reason (rule S4).
+    /// </remarks>
     public PublishedAuth Auth => Replica.Machine.Current.Auth;
 
-    /// <summary>The access of another identity to the same replica.</summary>
+    /// <summary>Returns the access of another identity to the same replica.</summary>
     public CallerAccess As(LoomIdentity caller) => new(Replica, Passwords, caller);
 
-    /// <summary>The access of the same identity, for one write in the session of a client.</summary>
+    /// <summary>Returns the access of the same identity, for one write in the session of a client.</summary>
     public CallerAccess For(ClientWrite write) => new(Replica, Passwords, identity) { Write = write };
 
     /// <summary>
-    /// Only the embedding process can dispose of the store, so only its calls are mistakes afterwards. Any other caller
-    /// is told that the member has stopped, and may go to another one.
+    /// Throws if the embedding process calls after it has disposed of the store, which is a bug of that process. Other
+    /// callers cannot dispose of the store. They are told elsewhere that the member has stopped, and may try another
+    /// one.
     /// </summary>
     public void ThrowIfDisposed()
     {
@@ -93,19 +104,20 @@ internal sealed class CallerAccess
         Replica.ThrowIfClosed();
     }
 
+    /// <summary>Checks the form of a command and the caller's rights, proposes it, and returns its result.</summary>
     public ValueTask<ProposalResult> ProposeAsync(Command command, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
 
-        // No more work than reading the request took. What costs more comes when the caller is known.
+        // This check costs no more than reading the request did. Costlier checks wait until the caller is known.
         Replica.Check(command);
         if (identity is not null && (identity != LoomIdentity.Anonymous || Auth.State.IsEnabled))
         {
             return ProposeAuthorizedAsync(command, cancellationToken);
         }
 
-        // The way of most calls where no caller is asked for. Authentication may have been enabled by now: that is seen
-        // in apply.
+        // The fast path, where no caller needs to be identified. If authentication has been enabled meanwhile, apply
+        // notices that.
         RequireKeys(command);
         return Replica.ProposeAsync(
             identity is null ? command : command with { Caller = Caller.Anonymous },
@@ -114,7 +126,9 @@ internal sealed class CallerAccess
         );
     }
 
-    /// <summary>Proposes a command of the cluster's own: no caller's permissions are checked.</summary>
+    /// <summary>
+    /// Proposes a command on behalf of the cluster itself, without checking any caller's permissions.
+    /// </summary>
     public ValueTask<ProposalResult> ProposeTrustedAsync(Command command, CancellationToken cancellationToken)
     {
         Replica.Check(command);
@@ -122,8 +136,8 @@ internal sealed class CallerAccess
     }
 
     /// <summary>
-    /// Waits until all that was committed before is applied here. The caller is not checked. It is for rare calls, so it
-    /// takes no read lease.
+    /// Waits until this replica has applied all that was committed before the call. It does not check the caller. It is
+    /// meant for rare calls, so it takes no read lease.
     /// </summary>
     public ValueTask BarrierAsync(CancellationToken cancellationToken)
     {
@@ -132,14 +146,14 @@ internal sealed class CallerAccess
     }
 
     /// <summary>
-    /// Proposes a command as the caller's. Proposes it again when it was checked by users and roles which are others by
-    /// now: nothing of it was applied then.
+    /// Proposes a command in the caller's name. It retries if users or roles have changed since the check, which is
+    /// safe because nothing of the command was applied then.
     /// </summary>
     private async ValueTask<ProposalResult> ProposeAuthorizedAsync(Command command, CancellationToken cancellationToken)
     {
         if (identity!.TokenIndex > 0 && !Replica.HasCaughtUp)
         {
-            // After a restart the end of the token may stand in entries that are still to be applied.
+            // After a restart, an entry that revokes the token may not have been applied yet.
             await Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         }
 
@@ -148,7 +162,7 @@ internal sealed class CallerAccess
             Caller caller = await IdentifyAsync(cancellationToken).ConfigureAwait(false);
             if (caller.IsAnonymous && Auth.State.IsEnabled)
             {
-                // It may have been disabled where the caller comes from.
+                // The caller may have disabled authentication at another member a moment ago.
                 await Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
                 RequireUser();
             }
@@ -158,14 +172,16 @@ internal sealed class CallerAccess
                 return await ProposeAsync(command with { Caller = caller }, caller, cancellationToken)
                     .ConfigureAwait(false);
             }
-            // The session keeps a refusal of apply. So a client repeats the write itself, under its next number (P6).
+            // A session remembers a refusal by apply, so a retry under the same number would get it again. A client
+            // therefore retries such a write itself, under its next number (rule P6).
             catch (LoomException exception)
-                when (tries < MaxTries && Write?.Settled is null && IsAuthorizedAgain(exception, caller)) { }
+                when (tries < MaxTries && Write?.Settled is null && NeedsNewAuthorization(exception, caller)) { }
         }
     }
 
     /// <summary>
-    /// Waits as the consistency asks, and until this replica knows the caller's token, if it was given at all.
+    /// Waits until a local read has the given consistency. If the caller has a token, it also waits until this replica
+    /// knows that token, and throws if it is invalid.
     /// </summary>
     public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken) =>
         WaitAsync(consistency, default, cancellationToken);
@@ -189,12 +205,12 @@ internal sealed class CallerAccess
         _ = await IdentifyAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Refuses a caller of whom nothing is known.</summary>
+    /// <summary>Throws unless the caller is a known user, or needs no authentication.</summary>
     public void RequireUser() => Require(Auth.State, static (_, _) => 0);
 
     /// <summary>
-    /// Refuses every caller but root, by what this replica has applied. A member that has no state yet does not know
-    /// who root is, and refuses too.
+    /// Throws unless the caller is root, by the users that this replica has applied. A member that has no state yet
+    /// does not know who root is, and throws too.
     /// </summary>
     public async ValueTask RequireRootAsync(CancellationToken cancellationToken)
     {
@@ -209,7 +225,10 @@ internal sealed class CallerAccess
         Require(Auth.State, static (_, user) => user.IsRoot ? 0 : LoomErrorCode.PermissionDenied);
     }
 
-    /// <summary>A replica without a state knows no users. That must not pass for a cluster that has none.</summary>
+    /// <summary>
+    /// Throws if this replica has no state yet, unless the caller is the embedding process. Such a replica knows no
+    /// users, which must not be mistaken for a cluster without authentication.
+    /// </summary>
     public void RequireState()
     {
         if (identity is not null && Replica.Machine.IsAwaited)
@@ -218,7 +237,7 @@ internal sealed class CallerAccess
         }
     }
 
-    /// <summary>Refuses who may not read a range, by these users and roles.</summary>
+    /// <summary>Throws unless these users and roles allow the caller to read a range.</summary>
     public void RequireRead(AuthState auth, KeyRange range)
     {
         if (identity is not null && auth.IsEnabled)
@@ -234,7 +253,7 @@ internal sealed class CallerAccess
             (_, _) => new Denial("read", range)
         );
 
-    /// <summary>Refuses who may not run a read-only transaction.</summary>
+    /// <summary>Throws unless these users and roles allow the caller to run a read-only transaction.</summary>
     public void RequireRead(AuthState auth, Transaction transaction)
     {
         if (identity is not null && auth.IsEnabled)
@@ -247,7 +266,10 @@ internal sealed class CallerAccess
         }
     }
 
-    /// <summary>Refuses, by these users and roles, whom the rule refuses. Only then <c>denial</c> is asked what was refused.</summary>
+    /// <summary>
+    /// Identifies the caller, and throws if <paramref name="rule"/> returns an error code for that user. Only then is
+    /// <paramref name="denial"/> called, to say in the message what was refused.
+    /// </summary>
     public void Require(
         AuthState auth,
         Func<AuthState, AuthUser, LoomErrorCode> rule,
@@ -262,10 +284,18 @@ internal sealed class CallerAccess
         LoomErrorCode refusal = Identify(auth, out Caller caller);
         if (refusal == 0)
         {
-            refusal =
-                caller.IsAnonymous ? LoomErrorCode.AuthenticationRequired
-                : auth.FindUser(caller.User) is not { } user ? LoomErrorCode.PermissionDenied
-                : rule(auth, user);
+            if (caller.IsAnonymous)
+            {
+                refusal = LoomErrorCode.AuthenticationRequired;
+            }
+            else if (auth.FindUser(caller.User) is { } user)
+            {
+                refusal = rule(auth, user);
+            }
+            else
+            {
+                refusal = LoomErrorCode.PermissionDenied;
+            }
         }
 
         if (refusal != 0)
@@ -274,32 +304,42 @@ internal sealed class CallerAccess
         }
     }
 
-    /// <summary>The caller's name. Null: the caller need not identify itself, or it is unknown.</summary>
+    /// <summary>Returns the caller's user name, or null if the caller is unknown or need not identify itself.</summary>
     public string? NameIn(AuthState auth) =>
         identity is null || !auth.IsEnabled || Identify(auth, out Caller caller) != 0 || caller.IsAnonymous
             ? null
             : caller.User;
 
     /// <summary>
-    /// Whether what was read at a revision may be shown (A2). The users and roles were published when it had been read,
-    /// and permit it; if they are not newer than its revision, they were in force at it.
-    /// Bounded: changes of users, however many, do not hold a read up.
+    /// Returns whether the result of a read may be shown, or must be read again (rule A2). The users and roles that
+    /// permit the read must not be newer than its revision, because only then were they in force at that revision.
     /// </summary>
-    /// <param name="auth">The users and roles.</param>
+    /// <param name="auth">The users and roles that were published after the read, and that permit it.</param>
     /// <param name="read">The revision that was read.</param>
-    /// <param name="tries">How many times it was read.</param>
-    /// <exception cref="LoomException">AuthRevisionOld: they were newer again and again.</exception>
-    public bool MayShow(PublishedAuth auth, Revision read, int tries) =>
-        identity is null
-        || read.Number >= auth.Since
-        || (tries >= MaxTries ? throw Refusals.ToException(LoomErrorCode.AuthRevisionOld) : false);
+    /// <param name="tries">The number of attempts so far. It is bounded, so that changes of users cannot hold a read up
+    /// for ever.</param>
+    /// <exception cref="LoomException">AuthRevisionOld, if the users and roles were newer in every attempt.</exception>
+    public bool MayShow(PublishedAuth auth, Revision read, int tries)
+    {
+        if (identity is null || read.Number >= auth.Since)
+        {
+            return true;
+        }
 
-    // A read-only transaction puts nothing.
+        if (tries >= MaxTries)
+        {
+            throw Refusals.ToException(LoomErrorCode.AuthRevisionOld);
+        }
+
+        return false;
+    }
+
+    // An empty table is enough for a read-only transaction, because only puts name a lease.
     private static readonly LeaseTable NoLeases = new();
 
-    private bool IsAuthorizedAgain(LoomException exception, Caller caller) =>
+    private bool NeedsNewAuthorization(LoomException exception, Caller caller) =>
         exception.Code == LoomErrorCode.AuthRevisionOld
-        // It was proposed before this replica knew that authentication is enabled.
+        // The command was proposed before this replica knew that authentication is enabled.
         || (
             exception.Code == LoomErrorCode.AuthenticationRequired
             && caller.IsAnonymous
@@ -312,13 +352,13 @@ internal sealed class CallerAccess
         CancellationToken cancellationToken
     )
     {
-        // As on etcd, a caller without permission hears of the fault in the request first.
+        // As in etcd, a fault in the request is reported before a missing permission.
         RequireKeys(command);
         LoomErrorCode refusal = Authorize(command);
         if (refusal is not (0 or LoomErrorCode.AuthRevisionOld))
         {
-            // It may have been permitted where the caller comes from: asked through the quorum, which costs the log
-            // nothing, the response is as good as that of an entry.
+            // The permission may have been granted at another member a moment ago. After a read barrier our answer is
+            // as reliable as that of apply, and the barrier costs no log entry.
             await Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             refusal =
                 Auth.State.Revision != caller!.AuthRevision && !caller.IsAnonymous
@@ -340,10 +380,20 @@ internal sealed class CallerAccess
         AuthState auth,
         Caller caller,
         Func<AuthState, AuthUser, Denial?>? denial
-    ) =>
-        refusal != LoomErrorCode.PermissionDenied ? Refusals.ToException(refusal)
-        : auth.FindUser(caller.User) is { } user ? Denial.ToException(caller.User, denial?.Invoke(auth, user))
-        : Denial.OfUnknownUser(caller.User);
+    )
+    {
+        if (refusal != LoomErrorCode.PermissionDenied)
+        {
+            return Refusals.ToException(refusal);
+        }
+
+        if (auth.FindUser(caller.User) is not { } user)
+        {
+            return Denial.OfUnknownUser(caller.User);
+        }
+
+        return Denial.ToException(caller.User, denial?.Invoke(auth, user));
+    }
 
     private static void RequireKeys(Command command)
     {
@@ -353,7 +403,7 @@ internal sealed class CallerAccess
         }
     }
 
-    // Each lease is looked at under the applier's lock by itself, so that a large transaction does not hold writes up.
+    // The applier's lock is taken separately for each lease, so that a large transaction does not hold writes up.
     private LoomErrorCode Authorize(Command command) => Authorization.Check(command, Auth.State, Replica.Machine);
 
     private async ValueTask<Caller> IdentifyAsync(CancellationToken cancellationToken)
@@ -364,7 +414,7 @@ internal sealed class CallerAccess
             && (identity!.TokenIndex > Replica.AppliedIndex || identity.Statement?.Revision > Auth.State.Revision)
         )
         {
-            // Given by a member that is ahead of this one.
+            // The token was issued by a member that is ahead of this one, so catch up and try again.
             await Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             refusal = Identify(Auth.State, out caller);
         }
@@ -383,11 +433,21 @@ internal sealed class CallerAccess
         string? name = identity!.User;
         if (name is null)
         {
-            KnownToken? token =
-                identity.Statement is { } stated ? (stated.Revision <= auth.Revision ? stated : null)
-                : identity.TokenIndex > 0 ? Replica.UseToken(identity.TokenDigest)
-                : null;
-            token = token?.Index == identity.TokenIndex ? token : Volatile.Read(ref known);
+            KnownToken? token = null;
+            if (identity.Statement is { } stated)
+            {
+                token = stated.Revision <= auth.Revision ? stated : null;
+            }
+            else if (identity.TokenIndex > 0)
+            {
+                token = Replica.UseToken(identity.TokenDigest);
+            }
+
+            if (token?.Index != identity.TokenIndex)
+            {
+                token = Volatile.Read(ref known);
+            }
+
             if (token is null || !token.StandsIn(auth))
             {
                 return LoomErrorCode.InvalidToken;

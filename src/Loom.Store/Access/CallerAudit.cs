@@ -5,10 +5,12 @@ using Loom.Store.Commands;
 
 namespace Loom.Store.Access;
 
-/// <summary>Gives a caller the audit feed for as long as the caller is root, and notes its acts there.</summary>
+/// <summary>
+/// Lets a caller read the audit feed for as long as that caller is root, and records a caller's actions in the feed.
+/// </summary>
 internal static class CallerAudit
 {
-    // A reader that follows looks by itself, so the applier never has to wake one.
+    // A reader that follows the feed polls at this interval, so that the applier never has to wake one.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     public static async IAsyncEnumerable<AuditRecord> ReadAsync(
@@ -33,13 +35,13 @@ internal static class CallerAudit
             );
         AuditReader reader = new(feed, query);
 
-        // Under load the end of the files may move faster than the caller reads.
+        // Fix the end now. Under load, the files may grow faster than the caller reads.
         AuditPosition end = feed.Loss?.Through ?? feed.Files.Last;
         do
         {
             List<AuditRecord> page = await Task.Run(reader.NextPage, cancellationToken).ConfigureAwait(false);
 
-            // After the read: a user who has lost the role sees no change that came later.
+            // Check after the read, so that a user who has lost the role root sees no change that came later.
             await RequireAsync(access, cancellationToken).ConfigureAwait(false);
             foreach (AuditRecord record in page)
             {
@@ -54,13 +56,21 @@ internal static class CallerAudit
         } while (query.Follow || (!reader.IsAtEnd && end.IsAfter(reader.Position)));
     }
 
-    /// <summary>The caller, as the subject of a sentence.</summary>
-    public static string Describe(CallerAccess access) =>
-        access.Trusts ? "The application"
-        : access.NameIn(access.Auth.State) is { } user ? $"The user {user}"
-        : "A caller without a name";
+    /// <summary>Returns words for the caller that can start a sentence, such as "The user alice".</summary>
+    public static string Describe(CallerAccess access)
+    {
+        if (access.Trusts)
+        {
+            return "The application";
+        }
 
-    /// <summary>Puts an act of the caller into the feed of every member. Also a member without a feed must: others may keep one.</summary>
+        return access.NameIn(access.Auth.State) is { } user ? $"The user {user}" : "A caller without a name";
+    }
+
+    /// <summary>
+    /// Records an action of the caller in the audit feed of every member, through the log. A member without a feed must
+    /// do that too, because others may keep one.
+    /// </summary>
     public static Task NoteAsync(
         CallerAccess access,
         string operation,
@@ -69,10 +79,12 @@ internal static class CallerAudit
     )
     {
         string? user = access.NameIn(access.Auth.State);
-        AuditActor actor =
-            access.Trusts ? AuditActor.Host
-            : user is null ? AuditActor.Anonymous
-            : AuditActor.User;
+        AuditActor actor = AuditActor.Host;
+        if (!access.Trusts)
+        {
+            actor = user is null ? AuditActor.Anonymous : AuditActor.User;
+        }
+
         return access.Replica.Notes.AddAsync(
             new AuditNoteCommand(operation, actor, user ?? "", Cut(access.Replica.Options.Name), Cut(text)),
             cancellationToken
@@ -85,7 +97,7 @@ internal static class CallerAudit
     {
         access.Replica.ThrowIfClosed();
 
-        // The feed shows a batch just before its users and roles are published.
+        // The feed shows a batch just before its users and roles are published, so wait for those.
         access.Replica.Machine.AwaitBatch();
         await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
 
@@ -93,7 +105,10 @@ internal static class CallerAudit
         _ = access.Replica.Machine.Serving;
     }
 
-    /// <summary>A member that has failed applies nothing more. Its feed must not look like that of a quiet cluster.</summary>
+    /// <summary>
+    /// Throws if this member has failed. It then applies nothing more, and its feed must not look like that of a quiet
+    /// cluster.
+    /// </summary>
     private static void ThrowIfFailed(CallerAccess access)
     {
         if (access.Replica.Status.Raft.Failure is { } failure)

@@ -4,20 +4,22 @@ using Loom.Store.State;
 
 namespace Loom.Store.Access;
 
-/// <summary>
-/// The identity behind a stream of watches. A watch is checked when it begins, as in etcd, and again, unlike there,
-/// before each batch of its events: a permission that was taken away holds for everything applied after it. The token
-/// is looked at only when a watch begins: a watch lives longer than a token. But not longer than the user who began it:
-/// one who was deleted, or has another password, ends it, and the next of the name reads nothing of it.
-/// </summary>
+/// <summary>Checks the rights of the user behind a stream of watches.</summary>
+/// <remarks>
+/// <para>A watch is checked when it starts, as in etcd. Unlike in etcd, it is checked again before each batch of
+/// events, so a revoked permission hides everything that is applied afterwards.</para>
+/// <para>The token is checked only at the start, because a watch lives longer than a token. But a watch does not
+/// outlive its user: it ends when the user is deleted or gets a new password, and a later user of the same name reads
+/// nothing of it.</para>
+/// </remarks>
 internal sealed class CallerWatches(CallerAccess access)
 {
     private Reader? reader;
 
-    /// <summary>Refuses a watch that may not begin.</summary>
+    /// <summary>Throws unless the caller may start a watch on a range.</summary>
     public void RequireBegin(KeyRange range) => RequireReader(access.Auth.State, range);
 
-    /// <summary>Why what happened in a range may not be told any more; null: it may.</summary>
+    /// <summary>Returns the error that ends a watch on a range, or null if its events may still be delivered.</summary>
     public LoomException? Refusal(KeyRange range)
     {
         try
@@ -41,7 +43,10 @@ internal sealed class CallerWatches(CallerAccess access)
         }
     }
 
-    /// <summary>By the identity. All watches of a stream are the first one's user's.</summary>
+    /// <summary>
+    /// Throws unless the caller's identity may read a range. All watches of a stream must belong to the user of the
+    /// first one.
+    /// </summary>
     private void RequireReader(AuthState auth, KeyRange range)
     {
         access.RequireRead(auth, range);
@@ -55,7 +60,7 @@ internal sealed class CallerWatches(CallerAccess access)
         }
     }
 
-    /// <summary>A user, and not another one of the name.</summary>
+    /// <summary>Identifies a user. The revision of the password tells it from a later user of the same name.</summary>
     private sealed record Reader(string Name, long CredentialsRevision)
     {
         public static Reader Of(AuthUser user) => new(user.Name, user.CredentialsRevision);

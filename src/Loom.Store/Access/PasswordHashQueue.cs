@@ -3,18 +3,21 @@ using Loom.Store.Model;
 namespace Loom.Store.Access;
 
 /// <summary>
-/// The queue of passwords that wait to be hashed. Origins take turns, so that a flood from one address delays only
-/// itself. Bounded: when it is full, the newest of the origin that waits with most is refused. A caller that gives up
-/// leaves the queue at once.
+/// The queue of passwords that wait to be hashed. Each origin, such as a network address, has its own line, and the
+/// origins take turns. So a flood of logins from one address delays only that address.
 /// </summary>
-/// <param name="places">Hashes at a time.</param>
-/// <param name="mostWaiting">Callers that may wait for one.</param>
+/// <remarks>
+/// When the queue is full, the newest caller of the origin with the most waiters is refused. A caller that cancels
+/// leaves the queue at once.
+/// </remarks>
+/// <param name="places">The number of hashes that may run at a time.</param>
+/// <param name="mostWaiting">The max number of callers that may wait.</param>
 internal sealed class PasswordHashQueue(int places, int mostWaiting)
 {
     private readonly Lock gate = new();
 
-    // The origin whose turn is next comes first. An origin is here as long as a caller of it waits: so there are never
-    // more than callers.
+    // The origins, in the order of their turns. An origin is listed only while one of its callers waits, so the list is
+    // never longer than the number of callers.
     private readonly LinkedList<Line> lines = new();
     private int free = places;
     private int waiting;
@@ -30,8 +33,10 @@ internal sealed class PasswordHashQueue(int places, int mostWaiting)
         }
     }
 
-    /// <summary>Returns when a hash may be made; <see cref="Leave"/> gives the place back.</summary>
-    /// <exception cref="LoomException">Overloaded.</exception>
+    /// <summary>
+    /// Completes when the caller may compute a hash. The caller must call <see cref="Leave"/> afterwards.
+    /// </summary>
+    /// <exception cref="LoomException">Overloaded, if the queue is full.</exception>
     public async ValueTask EnterAsync(string origin, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -98,7 +103,7 @@ internal sealed class PasswordHashQueue(int places, int mostWaiting)
     {
         lock (gate)
         {
-            // Its turn may have come in this moment: then it has a place, and gives it back.
+            // The waiter's turn may have come at this very moment. It then has a place, and will give it back itself.
             if (!waiter.Turn.Task.IsCompleted)
             {
                 Remove(waiter);

@@ -4,26 +4,28 @@ using Loom.Store.Model;
 namespace Loom.Store.Access;
 
 /// <summary>
-/// Passwords and their hashes (bcrypt, as etcd's: hashes of either are the other's). Each takes tens of milliseconds of
-/// a core on purpose, so it happens outside of the log and off the applier's thread, for no more than half of the cores
-/// at a time, and behind all other work of the member (<see cref="YieldingThread"/>): a flood of logins must not take
-/// the member down. Who waits for a place, and in which order, is <see cref="PasswordHashQueue"/>'s.
+/// Hashes and verifies passwords with bcrypt, as etcd does, so that each can use the hashes of the other.
 /// </summary>
-/// <param name="cost">Each more doubles the time.</param>
+/// <remarks>
+/// A hash deliberately takes tens of milliseconds of a core, and a flood of logins must not take the member down. So
+/// hashes are computed outside the log and the applier, on at most half of the cores, and at a low priority
+/// (<see cref="YieldingThread"/>). <see cref="PasswordHashQueue"/> decides the order.
+/// </remarks>
+/// <param name="cost">The cost factor of bcrypt. Each step up doubles the time.</param>
 internal sealed class PasswordHashes(int cost)
 {
-    /// <summary>bcrypt looks at no more; a longer one would be cut without a word.</summary>
+    /// <summary>The max length of a password. bcrypt would silently ignore any further bytes.</summary>
     public const int MaxPasswordBytes = 72;
 
     private const int MaxWaiting = 256;
 
-    // An origin of their own: no address is spelled so.
+    // New passwords queue under their own origin, which no address can equal.
     private const string NewPasswords = "new";
 
     private readonly PasswordHashQueue turns = new(Math.Max(1, Environment.ProcessorCount / 2), MaxWaiting);
     private readonly Lazy<string> decoy = new(() => BCrypt.Net.BCrypt.HashPassword("no user's", cost));
 
-    /// <summary>Of a new password, which root sets: it waits for no login.</summary>
+    /// <summary>Hashes a new password that root sets. It does not queue behind the waiting logins.</summary>
     public async ValueTask<byte[]> HashAsync(string password, CancellationToken cancellationToken)
     {
         if (Encoding.UTF8.GetByteCount(password) > MaxPasswordBytes)
@@ -40,8 +42,8 @@ internal sealed class PasswordHashes(int cost)
     }
 
     /// <summary>
-    /// Whether the password is the one of the hash. Without a hash the result is no, and takes as long: who asks does
-    /// not learn which users there are.
+    /// Returns whether a password matches a hash. With an empty hash the result is false and takes just as long, so
+    /// that the timing does not reveal which users exist.
     /// </summary>
     public ValueTask<bool> VerifyAsync(
         string password,
@@ -52,7 +54,7 @@ internal sealed class PasswordHashes(int cost)
         RunAsync(
             () =>
             {
-                // What is longer is no user's: nothing that long was ever hashed.
+                // A longer password cannot be right, because none that long was ever hashed.
                 bool isKnown = !hash.IsEmpty && Encoding.UTF8.GetByteCount(password) <= MaxPasswordBytes;
                 try
                 {
@@ -63,7 +65,7 @@ internal sealed class PasswordHashes(int cost)
                 }
                 catch (BCrypt.Net.SaltParseException)
                 {
-                    // Not bcrypt's: no password opens it.
+                    // The hash is not in bcrypt's format, so no password matches it.
                     return false;
                 }
             },
@@ -76,7 +78,8 @@ internal sealed class PasswordHashes(int cost)
         await turns.EnterAsync(origin, cancellationToken).ConfigureAwait(false);
         try
         {
-            // The caller may have left in the moment in which its turn came. A hash that runs cannot be stopped.
+            // The token is checked once more, because the caller may have cancelled just as its turn came. A running
+            // hash cannot be stopped.
             return await Task.Run(() => YieldingThread.Run(work), cancellationToken).ConfigureAwait(false);
         }
         finally

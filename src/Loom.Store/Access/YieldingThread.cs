@@ -4,22 +4,29 @@ using Loom.Platform;
 namespace Loom.Store.Access;
 
 /// <summary>
-/// Runs work that only computes, on a thread that yields the processor to all others of the process. Linux knows
-/// priorities of threads, but .NET sets none there. A thread may lower its own without any privilege, also in a
-/// container, and never raise it again: so each piece of work has a thread of its own, which ends with it.
+/// Runs CPU-bound work on a thread of low priority, which yields the processor to all other threads of the process.
 /// </summary>
+/// <remarks>
+/// Linux has thread priorities, but .NET does not set them there. A thread may lower its own priority without any
+/// privilege, even in a container, but can never raise it again. So each piece of work gets its own thread, which ends
+/// with it.
+/// </remarks>
 internal static class YieldingThread
 {
     /// <summary>
-    /// About a tenth of what an ordinary thread gets where both want the same core. All of it where the core is free.
+    /// The nice value. The thread gets about a tenth of what an ordinary one gets if both want the same core, and all
+    /// of a free core.
     /// </summary>
     private const int Yield = 10;
 
     /// <summary>
-    /// The caller's thread waits. It must be the one that goes on: a thread inherits the priority of the one that
-    /// starts it, and work that is handed to the pool may start one there, which would stay slow for ever.
-    /// For the same reason the work itself may wake, wait for and start nothing.
+    /// Runs the work on a new thread of low priority, and blocks the calling thread until it has finished.
     /// </summary>
+    /// <remarks>
+    /// Only the calling thread may continue afterwards. A new thread inherits the priority of the thread that starts
+    /// it, and handing work to the pool may start a pool thread, which would stay slow for ever. For the same reason
+    /// the work must not wake, wait for or start anything.
+    /// </remarks>
     public static T Run<T>(Func<T> work)
     {
         T result = default!;
@@ -28,7 +35,7 @@ internal static class YieldingThread
         {
             try
             {
-                // Refused, it is an ordinary thread.
+                // If the system refuses, the work runs at the ordinary priority.
                 if (NativeCalls.IsLinux)
                 {
                     _ = NativeCalls.Nice(Yield);
@@ -36,7 +43,7 @@ internal static class YieldingThread
 
                 result = work();
             }
-            // The caller's to check: it is thrown there.
+            // The exception is thrown again on the calling thread.
             catch (Exception exception)
             {
                 error = ExceptionDispatchInfo.Capture(exception);

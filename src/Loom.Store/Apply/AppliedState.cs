@@ -9,10 +9,15 @@ using Loom.Store.State;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// One state, as the entries so far have made it: decides one entry after the other, and installs what it changes.
-/// Readers see that after <see cref="Publish"/>. A state that is installed in its place is another object (S3).
-/// The only writer of index and records. The applier's; others read it under the applier's lock.
+/// The replicated state as the entries so far have made it, and the only writer of its key index and records.
 /// </summary>
+/// <remarks>
+/// <para>An entry passes three steps. <see cref="StoreMachine"/> <i>decides</i> what it changes, and stages that in a
+/// <see cref="WriteBatch"/>. This class <i>installs</i> the changes in the index and the records. At the end of a batch
+/// of entries, <see cref="Publish"/> shows them to readers.</para>
+/// <para>Only the applier changes this object, and other threads read it under the applier's lock. A snapshot that
+/// replaces the state gets a new object (rule S3).</para>
+/// </remarks>
 internal sealed class AppliedState
 {
     private readonly StagedView staged;
@@ -25,12 +30,17 @@ internal sealed class AppliedState
     private AlarmTable alarms;
     private PublishedAuth auth;
 
-    /// <param name="from">A whole state, given over. It is as S2 says.</param>
-    /// <param name="isAwaited">It only holds the place of one (S4).</param>
+    /// <summary>Creates the state from a checkpoint, a snapshot, or an empty store.</summary>
+    /// <param name="from">A complete state, which this object takes over. It holds just the versions that its last
+    /// compaction has left (rule S2).</param>
+    /// <param name="isAwaited">True if this is only an empty placeholder until a snapshot arrives (rule S4).</param>
     public AppliedState(InstalledState from, bool isAwaited = false)
     {
-        (Revision, compactRevision, alarms, _, AuthState users, epoch) = from.Header.State;
-        auth = new PublishedAuth(users, Revision);
+        Revision = from.Header.State.Revision;
+        compactRevision = from.Header.State.CompactRevision;
+        alarms = from.Header.State.Alarms;
+        epoch = from.Header.State.Epoch;
+        auth = new PublishedAuth(from.Header.State.Auth, Revision);
         content = from.Content;
         Leases = from.Leases;
         eraseRevision = from.Header.State.EraseRevision;
@@ -45,7 +55,7 @@ internal sealed class AppliedState
         Generation.PublishHistory(content.History);
     }
 
-    /// <summary>Index and records, and what is published of them. Any thread.</summary>
+    /// <summary>The index and the records, as far as they are published. Any thread may read them.</summary>
     public StateGeneration Generation { get; }
 
     public long Revision { get; private set; }
@@ -54,15 +64,15 @@ internal sealed class AppliedState
 
     public RevisionTimes Times { get; }
 
-    /// <summary>What the last entry changed.</summary>
+    /// <summary>The changes of the last entry that was applied.</summary>
     public WriteBatch Batch => staged.Batch;
 
-    /// <summary>Sums over the state (S5).</summary>
+    /// <summary>The hash, count and size of the state's records, by which a state is verified (rule S5).</summary>
     public ContentSums Content => content.Sums;
 
     /// <summary>
-    /// What a checkpoint or snapshot must hold beside the records. Later entries do not change it, so it can be written
-    /// down while they are applied.
+    /// A copy of all that a checkpoint or snapshot must hold besides the records. Later entries do not change the copy,
+    /// so it can be written to disk while they are applied.
     /// </summary>
     public StateHeader Header =>
         new(
@@ -80,8 +90,12 @@ internal sealed class AppliedState
     public long RevisionThatDrops(long bytes, long versions) =>
         Math.Min(Revision, content.RevisionThatDrops(bytes, versions, Generation.Records.RecordOverheadBytes));
 
-    /// <param name="entry">What is applied.</param>
-    /// <param name="command">Its command. Null: its bytes are none, and every replica refuses them alike.</param>
+    /// <summary>
+    /// Decides one committed entry and installs its changes. Readers see them after <see cref="Publish"/>.
+    /// </summary>
+    /// <param name="entry">The committed entry.</param>
+    /// <param name="command">The entry's command, or null if its bytes cannot be decoded. Every replica refuses such an
+    /// entry alike.</param>
     public ApplyResult Apply(in CommittedEntry entry, Command? command)
     {
         Decision decision = Decide(entry, command);
@@ -102,14 +116,15 @@ internal sealed class AppliedState
     }
 
     /// <summary>
-    /// Shows readers what was installed. The index first, then the revision: a reader that sees revision R therefore
-    /// finds all of R and nothing above it (R3).
+    /// Makes all installed changes visible to readers. The index is published before the revision, so a reader that
+    /// sees revision R finds all of R, and nothing above it (rule R3).
     /// </summary>
     public void Publish()
     {
         Debug.Assert(compactRevision <= Revision, "compacted ≤ current (L9)");
 
-        // Readers are refused before they can see a part of an import, and until they can see all of it (I1).
+        // An import is announced before its changes are published, and its end only after them. So readers never see a
+        // part of an import (rule I1).
         Generation.Import = staged.Import ?? Generation.Import;
         Generation.Index.Publish();
         Generation.Publish(Revision, alarms, auth, content.Sums, Leases);
@@ -137,7 +152,8 @@ internal sealed class AppliedState
         }
         catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption && entry.WantsResult)
         {
-            // Perhaps only the response needs the damaged record. If the outcome needs it too, this member stops.
+            // Perhaps only the response needs the damaged record, so decide again without a response. If the outcome
+            // needs the record too, this throws again and the member stops.
             Begin(entry);
             return StoreMachine.Decide(command, staged, wantsResult: false) with { Result = damage };
         }
@@ -182,16 +198,30 @@ internal sealed class AppliedState
             Times.Compact(revision);
         }
 
-        eraseRevision = batch.Erases ? Math.Max(0, compactRevision) : eraseRevision;
-        alarms = batch.Alarms ?? alarms;
-        staged.Import = batch.SetsImport ? batch.Import : staged.Import;
+        if (batch.Erases)
+        {
+            eraseRevision = Math.Max(0, compactRevision);
+        }
+
+        if (batch.Alarms is { } changedAlarms)
+        {
+            alarms = changedAlarms;
+        }
+
+        if (batch.SetsImport)
+        {
+            staged.Import = batch.Import;
+        }
+
         if (batch.Auth is { } changed)
         {
             auth = new PublishedAuth(changed, Revision);
         }
     }
 
-    /// <summary>Returns whether the version before had a lease.</summary>
+    /// <summary>
+    /// Appends the record of a change and adds it to the index. Returns whether the key's previous version had a lease.
+    /// </summary>
     private bool Install(in Change change)
     {
         int size = RecordCodec.Size(change);

@@ -10,8 +10,8 @@ using Loom.Store.State;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// XxHash128 of (write batch, outcome), the same on every replica (S5): it links into the apply hash that replicas
-/// compare.
+/// Computes the XxHash128 of an entry's changes and its outcome, which must be the same on every replica. Raft chains
+/// these hashes into the apply hash, which replicas compare to find one that has diverged (rule S5).
 /// </summary>
 internal sealed class BatchHash
 {
@@ -20,7 +20,7 @@ internal sealed class BatchHash
 
     public void Begin() => hash.Reset();
 
-    /// <summary>The mark's hash covers the record and its revision.</summary>
+    /// <summary>Adds a record by its mark, whose hash covers the record and its revision.</summary>
     public void Add(in RecordMark mark)
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
@@ -28,8 +28,9 @@ internal sealed class BatchHash
         hash.Append(bytes);
     }
 
-    /// <param name="batch">Its records were added one by one; the rest of it is added here.</param>
-    /// <param name="outcome">The outcome.</param>
+    /// <summary>Adds all changes of the entry that are not records, and returns the finished hash.</summary>
+    /// <param name="batch">The entry's changes. Its records must have been passed to <see cref="Add"/>.</param>
+    /// <param name="outcome">The entry's outcome.</param>
     public UInt128 End(WriteBatch batch, in Outcome outcome)
     {
         rest.Clear();

@@ -7,23 +7,26 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// Decodes a few entries before they are applied, and tells the index their keys. So the cache misses of these keys
-/// overlap. No outcome depends on it. The applier's.
+/// Decodes a few entries before they are applied, and has the index prefetch their keys, so that the cache misses of
+/// these keys overlap. No outcome depends on the prefetch. Only the applier uses this class.
 /// </summary>
 internal sealed class CommandsAhead
 {
-    /// <summary>Entries that are decoded together.</summary>
+    /// <summary>The number of entries that are decoded together.</summary>
     public const int Count = 32;
 
-    // What the processor fetches for more keys would leave its first cache before it is used.
+    // With more keys, the prefetched memory would leave the processor's L1 cache before it is used.
     private const int MaxKeys = 128;
 
     private readonly Command?[] commands = new Command?[Count];
     private readonly List<ulong> hashes = new(MaxKeys);
 
-    /// <summary>The command of each entry, until the next call. Null: its bytes are no command.</summary>
-    /// <exception cref="CommandFormatException">A newer version wrote one. It may understand it, so this member must stop
-    /// (decision 0030).</exception>
+    /// <summary>
+    /// Returns the command of each entry, or null for an entry whose bytes are no command. The span is valid until the
+    /// next call.
+    /// </summary>
+    /// <exception cref="CommandFormatException">A newer version wrote an entry. Other members may understand and apply
+    /// it, so this member must stop (decision 0030).</exception>
     public Span<Command?> Decode(ReadOnlySpan<CommittedEntry> entries, KeyIndex index)
     {
         hashes.Clear();

@@ -8,10 +8,10 @@ internal sealed class FairLock
 {
     private readonly Lock held = new();
 
-    // The next holder keeps it while it waits. All others, and the last holder too, wait behind it.
+    // The thread that is next holds this lock while it waits. All others queue behind it, including the last holder.
     private readonly Lock next = new();
 
-    /// <summary>The holder may enter again.</summary>
+    /// <summary>Takes the lock, which is reentrant. Dispose of the result to release it.</summary>
     public Lock.Scope Enter()
     {
         if (held.IsHeldByCurrentThread)

@@ -3,7 +3,9 @@ using Loom.Store.State;
 
 namespace Loom.Store.Apply;
 
-/// <summary>What the record store may ask about one generation of the state.</summary>
+/// <summary>
+/// Answers the record store's questions about one generation of the state, above all which records it still needs.
+/// </summary>
 internal sealed class GenerationOwner(FairLock writer, StateGeneration generation, Compaction compaction) : IRecordOwner
 {
     private const int PageVersions = 4096;
@@ -12,8 +14,8 @@ internal sealed class GenerationOwner(FairLock writer, StateGeneration generatio
 
     public long TrimmedRevision => compaction.Done;
 
-    // A record that is younger than what is published may not be in the index yet. Asked in this order: what was
-    // published before the look-up is in it.
+    // A record above the published revision may not be in the index yet, so it counts as needed. The revision is read
+    // first, because all that was published before the look-up is then in the index.
     public bool Needs(ReadOnlySpan<byte> key, RecordKey at) =>
         at.Main > generation.Revision || generation.Index.Contains(key, at);
 
@@ -22,7 +24,8 @@ internal sealed class GenerationOwner(FairLock writer, StateGeneration generatio
 
     public SortedDictionary<RecordKey, byte[]> KeysOf(SortedSet<RecordKey> records)
     {
-        (long trimmed, long revision) = (compaction.Done, generation.Revision);
+        long trimmed = compaction.Done;
+        long revision = generation.Revision;
         SortedDictionary<RecordKey, byte[]> found = new(
             records.Where(at => at.Main > revision).ToDictionary(at => at, _ => (byte[])[])
         );

@@ -7,18 +7,19 @@ using Loom.Store.Model;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// Applies a <see cref="TransactionGroup"/>: each of its transactions as a command of its own, until one does not
-/// succeed (X4). Those behind it were built on its writes, so they must not be applied.
+/// Applies a <see cref="TransactionGroup"/>: each transaction as a command of its own, until one does not succeed
+/// (rule X4). The later ones were built on that transaction's writes, so they must not be applied.
 /// </summary>
 internal static class GroupApplication
 {
     /// <summary>Applies one transaction, and shows its changes to watches and the audit feed.</summary>
     public delegate ApplyResult ApplyOne(in CommittedEntry entry, Command? command);
 
-    /// <returns>
-    /// If the first transaction does not succeed, its own result. Otherwise a success with the last revision, whose
-    /// <see cref="Outcome.Extra"/> is the number of applied transactions.
-    /// </returns>
+    /// <summary>
+    /// Applies the transactions of a group in order. <paramref name="revision"/> is the store's revision before them.
+    /// </summary>
+    /// <returns>The result of the first transaction, if that does not succeed. Otherwise a success with the last
+    /// revision, whose <see cref="Outcome.Extra"/> is the number of applied transactions.</returns>
     public static ApplyResult Run(in CommittedEntry entry, TransactionCommand group, long revision, ApplyOne apply)
     {
         ApplyResult whole = default;
@@ -38,10 +39,15 @@ internal static class GroupApplication
             whole.Hash = Chain(whole.Hash, one.Hash);
             whole.Keys += one.Keys;
 
-            // Writes that change nothing make no revision, and the callers could not tell their revisions behind that.
+            // Each caller computes its revision from its position in the group. A write that unexpectedly changes
+            // nothing makes no revision and would break that count, so the group stops there.
             bool isCounted = hasSucceeded && (one.Outcome.Revision > revision || !TransactionGroup.MayChange(own));
             revision = one.Outcome.Revision;
-            applied = isCounted || position == 0 ? position + 1 : applied;
+            if (isCounted || position == 0)
+            {
+                applied = position + 1;
+            }
+
             if (!isCounted)
             {
                 break;

@@ -11,18 +11,22 @@ using Loom.Store.Watch;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// The store's side of the port between consensus and meaning: has each batch of entries applied, and then publishes
-/// it; takes checkpoints and captures between two batches, and puts an installed state in the place of the present one.
+/// The state machine that Raft drives: it turns committed entries into keys, leases and users, and publishes the result
+/// to readers and watches.
 /// </summary>
+/// <remarks>
+/// Raft's applier thread calls <see cref="ApplyBatch"/>, which passes each entry to <see cref="AppliedState"/> and
+/// publishes once for the whole batch. So readers never see half a batch. Checkpoints, captures for snapshots, and the
+/// switch to a received snapshot all happen between two batches.
+/// </remarks>
 internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, IDisposable
 {
-    // Keys that one batch of entries may trim on the way, so that compaction advances under load without a driver of
-    // its own.
+    // The number of keys that each batch trims, so that compaction advances under load without a task of its own.
     private const int TrimPerBatch = 256;
 
-    // The applier takes it per batch, and the driver of compaction per step. Lease reads, checkpoints, captures and the
-    // switch to another state take it too. No thread holds it for more than one of these, and none of these takes longer
-    // because the state is larger.
+    // The applier's lock. The applier takes it for each batch, and compaction for each step. Reads of leases,
+    // checkpoints, captures and the switch to another state take it too. No thread holds it for more than one of these,
+    // and none of them takes longer when the state is larger.
     private readonly FairLock writer = new();
     private readonly IRecordDirectory directory;
     private readonly CommandsAhead ahead = new();
@@ -34,7 +38,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private int closed;
 
     /// <summary>
-    /// A machine whose records are opened with it: only then the directory is known to be this node's alone.
+    /// Creates a machine whose records are opened later, by <see cref="Open"/>. Only then is the directory known to
+    /// belong to this node alone.
     /// </summary>
     public LoomStateMachine(KeyIndex index, IRecordDirectory directory, WatchLimits? watchLimits = null)
     {
@@ -45,8 +50,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     }
 
     /// <summary>
-    /// A machine over a store that starts empty and keeps nothing. <paramref name="newRecords"/>: a store for a state
-    /// that is installed.
+    /// Creates a machine that starts empty and keeps nothing across restarts. <paramref name="newRecords"/> creates the
+    /// record store for a snapshot that is installed.
     /// </summary>
     public LoomStateMachine(KeyIndex index, Func<IRecordStore> openRecords, Func<IRecordStore>? newRecords = null)
         : this(index, new EmptyRecords(openRecords, newRecords ?? openRecords)) { }
@@ -55,13 +60,14 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         : this(index, () => records) { }
 
     /// <summary>
-    /// Index, records and what is published of them. A reader takes it once and stays in it: a snapshot may replace it
-    /// at any time, and then its records close.
+    /// The current generation of the state. A reader must take it once and keep to it, because a snapshot may replace
+    /// it at any time. Its records are then closed.
     /// </summary>
     public StateGeneration Current => Volatile.Read(ref applied).Generation;
 
     /// <summary>
-    /// What readers take: <see cref="Current"/>, unless its state is known to be wrong (S5), or it is none yet (S4).
+    /// The state for readers. It is <see cref="Current"/>, but throws if that state is known to be wrong (rule S5) or
+    /// has not arrived yet (rule S4).
     /// </summary>
     public StateGeneration Serving =>
         Current switch
@@ -72,18 +78,22 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
                 : state,
         };
 
-    /// <summary>What readers of keys and leases take: <see cref="Serving"/>, unless an import runs (I1).</summary>
+    /// <summary>
+    /// The state for readers of keys and leases. It is <see cref="Serving"/>, but also throws during an import
+    /// (rule I1).
+    /// </summary>
     public StateGeneration ServingKeys => Serving is { Import: null } whole ? whole : throw NodeErrors.Importing();
 
     /// <summary>
-    /// This member has no state yet (S4). What is here only holds the place of a state that is to come, or belongs to
-    /// no cluster.
+    /// True while this member has no state yet (rule S4). Its empty state is then a placeholder for a snapshot, or
+    /// belongs to no cluster.
     /// </summary>
     public bool IsAwaited => IsAwaitedIn(Current);
 
     /// <summary>
-    /// Asked until it says yes: whether this member has ever had a state. A member whose cluster has not formed, or
-    /// that has not found its cluster again, has an empty state. That one belongs to no cluster (S4).
+    /// Sets a function that tells whether this member has ever had a state. Reads are refused until it returns true,
+    /// and then it is no longer called. That is needed because a member whose cluster has not formed, or that has not
+    /// found its cluster again, has an empty state that belongs to no cluster (rule S4).
     /// </summary>
     public Func<bool>? HasState
     {
@@ -96,37 +106,48 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public RevisionWaiters Waiters { get; } = new();
 
-    /// <summary>It has ended before a reader can see the state of the next one.</summary>
+    /// <summary>
+    /// The history of revisions that this replica follows. It is ended before a reader can see the state of the next
+    /// history.
+    /// </summary>
     public StoreHistory History => history;
 
     /// <summary>The watches on this member.</summary>
     public WatchHub Watches { get; }
 
-    /// <summary>Frees what compactions made superfluous.</summary>
+    /// <summary>Frees the versions and records that compactions have dropped.</summary>
     public StateTrimming Trimming { get; }
 
     public long Revision => Current.Revision;
 
     public TurnQueue Turns { get; } = new();
 
-    /// <summary>The tokens that this member knows.</summary>
+    /// <summary>The login tokens that this member knows.</summary>
     public AuthTokens Tokens { get; } = new();
 
-    /// <summary>Is told what each entry changed, and changes nothing itself. Null: this member keeps no audit feed.</summary>
+    /// <summary>
+    /// The audit feed, which records what each entry has changed, or null if this member keeps none. It never changes
+    /// the state.
+    /// </summary>
     public AuditFeed? Audit { get; init; }
 
     public bool ObservesMembers => Audit is not null;
 
-    /// <summary>The next state that is installed here is of another history (H3).</summary>
+    /// <summary>
+    /// Notes that the next snapshot to be installed belongs to another history, for example after a restore (rule H3).
+    /// </summary>
     public void EndHistoryAtSwitch(string why) => historyEndsFor = why;
 
-    /// <summary>Returns when the batch that the applier has in hand is published.</summary>
+    /// <summary>Blocks until the applier has published the batch that it is applying, if there is one.</summary>
     public void AwaitBatch() => writer.Enter().Dispose();
 
     /// <summary>
-    /// Reads the leases as they are applied and published, under the applier's lock: any thread, and for a time that does
-    /// not grow with them. The delegate must not keep the table; what the table gives may be read afterwards.
+    /// Calls a function with the table of leases and the revision, under the applier's lock. Any thread may call it.
     /// </summary>
+    /// <remarks>
+    /// The function must be short, however many leases there are, and must not keep the table. What the table returns
+    /// may be read afterwards.
+    /// </remarks>
     public T ReadLeases<T>(Func<LeaseTable, long, T> read)
     {
         using (writer.Enter())
@@ -135,7 +156,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    /// <summary>Reads the times of the revisions under the applier's lock, from any thread. The delegate must not keep the table.</summary>
+    /// <summary>
+    /// Calls a function with the dates of the revisions, under the applier's lock. Any thread may call it. The function
+    /// must not keep the table.
+    /// </summary>
     public T ReadTimes<T>(Func<RevisionTimes, T> read)
     {
         using (writer.Enter())
@@ -159,7 +183,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     bool ILeaseKeys.MayReadKeys(long lease, PermissionRanges ranges) =>
         ReadLeases((leases, _) => leases.MayReadKeys(lease, ranges));
 
-    /// <summary>Sums over the state (S5). The applier's thread, between two batches.</summary>
+    /// <summary>
+    /// The hash, count and size of the state's records (rule S5). Read it on the applier's thread, between two batches.
+    /// </summary>
     public ContentSums Content => applied.Content;
 
     public StateCheckpoint? Open(StateOrigin origin)
@@ -170,7 +196,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         OpenedRecords opened = directory.Open(origin, stored =>
         {
             kept = StateHeader.Decode(stored.State.Span);
-            return rebuilt = new IndexRebuild(kept);
+            rebuilt = new IndexRebuild(kept);
+            return rebuilt;
         });
         if (opened.State is not { } found)
         {
@@ -206,7 +233,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Span<Command?> commands = ahead.Decode(entries, Index);
         for (int i = 0; i < entries.Length; i++)
         {
-            // Apply refuses a group that is not well formed as it does any other invalid transaction.
+            // A malformed group takes the ordinary path, where it is refused like any other invalid transaction.
             results[i] =
                 commands[i] is TransactionCommand { Transaction.IsGroup: true } group
                 && TransactionGroup.IsWellFormed(group.Transaction)
@@ -218,7 +245,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             }
         }
 
-        // They hold the memory of their entries.
+        // The commands refer to the memory of their entries, and would keep it alive.
         commands.Clear();
     }
 
@@ -252,32 +279,35 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     /// <inheritdoc/>
     /// <remarks>
-    /// What a delete writes is not known from its payload: it is small, and comes out of what the record store has in
-    /// reserve; one that is larger than that waits inside of it.
+    /// The payload of a delete does not show how many tombstones it writes. They are usually few, and come out of the
+    /// record store's reserve. A delete that needs more waits inside the record store.
     /// </remarks>
     public bool TryReserve(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
     {
-        long bytes = 0,
-            largest = 0;
+        long bytes = 0;
+        long largest = 0;
         foreach (ReadOnlyMemory<byte> payload in payloads)
         {
-            long most = RecordSpace.Of(payload.Span);
-            bytes += most;
-            largest = Math.Max(largest, Math.Min(most, payload.Length + RecordSpace.PerRecord));
+            long maxBytes = RecordSpace.Of(payload.Span);
+            bytes += maxBytes;
+            largest = Math.Max(largest, Math.Min(maxBytes, payload.Length + RecordSpace.PerRecord));
         }
 
         LacksData = false;
         return Records.TryReserve(bytes, largest, out obstacle) && HasDecidingRecords(payloads, out obstacle);
     }
 
-    /// <summary>Where the records are kept.</summary>
+    /// <summary>The directory that keeps the records across restarts.</summary>
     public IRecordDirectory Directory => directory;
 
     public long FindCheckpoint() => directory.FindCheckpoint();
 
     public bool LacksData { get; private set; }
 
-    /// <summary>An entry cannot wait in the middle. So the values on which its outcome depends are read before (S9).</summary>
+    /// <summary>
+    /// Reads the stored values on which the outcomes of these entries depend, and returns false if one is damaged. This
+    /// is done in advance because an entry cannot pause in the middle to wait for a repair (rule S9).
+    /// </summary>
     private bool HasDecidingRecords(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
     {
         obstacle = null;
@@ -290,7 +320,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
         catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption)
         {
-            (LacksData, obstacle) = (true, NodeErrors.ApplyNeedsValue);
+            LacksData = true;
+            obstacle = NodeErrors.ApplyNeedsValue;
         }
 
         return obstacle is null;
@@ -306,7 +337,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             Audit?.Reach(at.Index);
             return Records.BeginCheckpoint(Stored, completed);
 
-            // On the thread of the checkpoint, before its file is written: no replay brings these entries again.
+            // This runs on the checkpoint's thread, before its file is written. The audit feed must be flushed first,
+            // because no replay will bring these entries again.
             StoredState Stored()
             {
                 Audit?.Flush();
@@ -373,7 +405,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
         Current.InstalledCompactRevision = next.Header.State.CompactRevision;
 
-        // A reader that is still in the old state finds it closed, and reads again in the new one.
+        // A reader that is still in the old state finds it closed, and retries in the new one.
         old.Records.Dispose();
         collected.DeleteReplaced();
     }
@@ -386,8 +418,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     }
 
     /// <summary>
-    /// The only place where the records in force are closed: its caller knows that the applier has ended. A node whose
-    /// applier hangs never calls it. Then the records stay in use until the process ends.
+    /// Closes the records. Only this method closes the current ones, because its caller knows that the applier has
+    /// ended. A node whose applier hangs never calls it, and the records then stay open until the process ends.
     /// </summary>
     public void Close()
     {
@@ -407,7 +439,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    /// <summary>For who drives a machine without a node.</summary>
+    /// <summary>Closes the machine, for code that drives it without a node.</summary>
     public void Dispose() => Close();
 
     private void EnterNextHistory(AppliedState next, string why)
@@ -418,12 +450,14 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Watches.EndAll(() => old.WatchEnd(next.Generation.CompactRevision));
         Hold(next);
 
-        // A watch that began between the two steps may have a revision of the old state.
+        // End the watches again, because one that started between the two steps may have a revision of the old state.
         Watches.EndAll(() => old.WatchEnd(next.Generation.CompactRevision));
         Waiters.Release(long.MaxValue);
-        (history, historyEndsFor) = (new StoreHistory(old.Number + 1), null);
+        history = new StoreHistory(old.Number + 1);
+        historyEndsFor = null;
     }
 
+    /// <summary>Makes a state the current one, and tells trimming, waiting readers and watches.</summary>
     private void Hold(AppliedState next)
     {
         Volatile.Write(ref applied, next);

@@ -3,14 +3,14 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Apply;
 
-/// <summary>
-/// How many bytes of records a payload may become, from above, looked at without decoding it: a put becomes one record,
-/// which holds what the payload holds; a transaction many, of which the smallest takes 10 bytes in the payload and 72
-/// in the store.
-/// </summary>
+/// <summary>Gives an upper bound for the bytes of records that a payload may become, without decoding it.</summary>
+/// <remarks>
+/// A put becomes one record with the same key and value. A transaction may become many, and in the worst case a put of
+/// 10 bytes in the payload takes 72 in the store.
+/// </remarks>
 internal static class RecordSpace
 {
-    /// <summary>Our header of a record and what FASTER puts around it, rounded up.</summary>
+    /// <summary>The bytes that Loom's header and FASTER add to each record, rounded up.</summary>
     public const int PerRecord = RecordCodec.HeaderBytes + 51;
 
     private const int PerByteOfTransaction = 8;
@@ -41,7 +41,7 @@ internal static class RecordSpace
             or CommandKind.ImportFinish
             or CommandKind.TokenUse => 0,
 
-            // Damaged, or of a newer version: it writes no record, because it is refused when it is decoded.
+            // An undefined kind is damaged or of a newer version. It fails to decode, so it writes no record.
             CommandKind kind => Enum.IsDefined(kind) ? throw new ArgumentOutOfRangeException(nameof(payload)) : 0,
         };
 }

@@ -5,28 +5,33 @@ using Loom.Store.State;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// Frees what compactions made superfluous, step by step: versions in the index, then the space of their records. It
-/// waits while a capture is being read, because the capture may need them. Each call takes the applier's lock for one
-/// bounded step.
+/// Frees what compactions have dropped, step by step: first the versions in the index, and then the space of their
+/// records. Each step holds the applier's lock for a bounded time.
 /// </summary>
+/// <remarks>
+/// Trimming pauses while a <i>capture</i> is open, which is a state that is being read for a snapshot or a backup. The
+/// capture may still need the dropped versions.
+/// </remarks>
 internal sealed class StateTrimming
 {
     /// <summary>
-    /// After ten minutes a capture ends at the next entry, and its reader is told. The member's own clock counts them.
-    /// Cluster time would not do: it leaps with the first entry after a rest, and while a member catches up.
+    /// The max age of a capture. After ten minutes the next entry ends it, and its reader gets an error. The member's
+    /// own clock measures that, because cluster time jumps with the first entry after a pause and while a member
+    /// catches up.
     /// </summary>
     public const long CaptureLimitNanoseconds = 600_000_000_000;
 
     private readonly FairLock writer;
 
-    // Those that are being read, the oldest first. Guarded by the applier's lock.
+    // The open captures, oldest first. The applier's lock guards the list.
     private readonly List<(StateSnapshot Snapshot, long Since)> captures = [];
     private StateGeneration state;
     private Compaction compaction;
     private GenerationOwner owner;
 
+    /// <summary>Creates the trimming for a state.</summary>
     /// <param name="writer">The applier's lock.</param>
-    /// <param name="state">The first state.</param>
+    /// <param name="state">The initial state.</param>
     public StateTrimming(FairLock writer, StateGeneration state)
     {
         this.writer = writer;
@@ -35,20 +40,20 @@ internal sealed class StateTrimming
     }
 
     /// <summary>
-    /// Called when a compaction begins, on the applier's thread, or may go on, on any thread; must only signal.
+    /// Is called when there is trimming to do: on the applier's thread when a compaction starts, or on any thread when
+    /// the last capture ends. It must only signal.
     /// </summary>
     public Action? MayGoOn { get; set; }
 
-    /// <summary>The host's monotonic clock in ns, by which captures grow old. By default they never do.</summary>
+    /// <summary>Returns the monotonic time in nanoseconds, by which captures age. By default they never age.</summary>
     public Func<long> Now { get; set; } = static () => 0;
 
-    /// <summary>The last compaction whose versions are gone. Any thread.</summary>
+    /// <summary>The revision of the last compaction that is fully trimmed. Any thread may read it.</summary>
     public long Done => compaction.Done;
 
-    /// <summary>
-    /// Trims up to <paramref name="budget"/> keys of the newest compaction. False: nothing is left to do, or a capture
-    /// holds it up; <see cref="MayGoOn"/> says when to come back.
-    /// </summary>
+    /// <summary>Trims up to <paramref name="budget"/> keys for the newest compaction.</summary>
+    /// <returns>True if there is more to do. False if nothing is left or a capture is open, and then
+    /// <see cref="MayGoOn"/> signals when to call again.</returns>
     public bool Step(int budget)
     {
         using (writer.Enter())
@@ -59,14 +64,14 @@ internal sealed class StateTrimming
         }
     }
 
-    /// <summary>The applier: a compaction was published.</summary>
+    /// <summary>Starts to trim for a compaction that has just been published. The applier calls it.</summary>
     public void Begin(long revision)
     {
         compaction.Begin(revision);
         MayGoOn?.Invoke();
     }
 
-    /// <summary>The applier: a batch was applied. A capture that has become too old ends.</summary>
+    /// <summary>Ends the captures that have become too old. The applier calls it after each batch.</summary>
     public void Advance()
     {
         while (captures is [var oldest, ..] && Now() - oldest.Since >= CaptureLimitNanoseconds)
@@ -82,25 +87,32 @@ internal sealed class StateTrimming
         }
     }
 
-    /// <summary>The applier: trims nothing until the capture has ended.</summary>
+    /// <summary>Pauses trimming until a capture has ended. The applier calls it.</summary>
     public void WaitFor(StateSnapshot capture) => captures.Add((capture, Now()));
 
-    /// <summary>The reader of a capture has closed it. Any thread.</summary>
+    /// <summary>
+    /// Notes that the reader of a capture has closed it, and resumes trimming if it was the last. Any thread may call
+    /// it.
+    /// </summary>
     public void GoOnWithout(StateSnapshot capture)
     {
-        bool last;
+        bool wasLast;
         using (writer.Enter())
         {
-            last = captures.RemoveAll(open => open.Snapshot == capture) > 0 && captures.Count == 0;
+            int removed = captures.RemoveAll(open => open.Snapshot == capture);
+            wasLast = removed > 0 && captures.Count == 0;
         }
 
-        if (last)
+        if (wasLast)
         {
             MayGoOn?.Invoke();
         }
     }
 
-    /// <summary>What was captured is closed or replaced: its readers are told why. Any thread.</summary>
+    /// <summary>
+    /// Ends all captures with a reason for their readers, because the state is being closed or replaced. Any thread may
+    /// call it.
+    /// </summary>
     public void EndCaptures(string why)
     {
         using (writer.Enter())
@@ -110,13 +122,16 @@ internal sealed class StateTrimming
         }
     }
 
-    /// <summary>The applier: another state is in force. It is as S2 says: there is nothing to trim.</summary>
+    /// <summary>
+    /// Switches to a new state, which has nothing to trim because it holds no compacted version (rule S2). The applier
+    /// calls it.
+    /// </summary>
     public void Replace(StateGeneration next)
     {
         state = next;
         (compaction, owner) = For(next);
 
-        // Now, because where nothing is written, nothing is applied.
+        // Call it now, because in an idle cluster no batch will come that does it.
         next.Records.Maintain(owner);
     }
 

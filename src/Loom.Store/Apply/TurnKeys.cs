@@ -2,13 +2,21 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Apply;
 
-/// <summary>The keys and ranges of one place in the <see cref="TurnQueue"/>. It never changes, and is safe from any thread.</summary>
+/// <summary>
+/// The keys and ranges that one place in the <see cref="TurnQueue"/> waits for. It is immutable, so any thread may use
+/// it.
+/// </summary>
 internal sealed class TurnKeys
 {
-    /// <summary>Further keys are left out, so that a full queue takes little memory.</summary>
+    /// <summary>
+    /// The max bytes of keys that are kept. Further keys are left out, so that a full queue takes little memory.
+    /// </summary>
     private const int MaxBytes = 512 << 10;
 
-    /// <summary>Each write is compared with each range, so further ones are left out.</summary>
+    /// <summary>
+    /// The max number of ranges that are kept. Further ones are left out, because each write is compared with each
+    /// range.
+    /// </summary>
     private const int MaxRanges = 256;
 
     private readonly HashSet<KeyRange> keys = [];
@@ -25,7 +33,7 @@ internal sealed class TurnKeys
                 break;
             }
 
-            // The bytes are those of a log entry, which may be much larger.
+            // Copy the bytes, or they would keep their log entry alive, which may be much larger.
             KeyRange copy = new(range.Start.ToArray(), range.End.ToArray());
             if (range.IsSingle)
             {
@@ -40,12 +48,14 @@ internal sealed class TurnKeys
 
     public bool IsEmpty => keys.Count == 0 && ranges.Count == 0;
 
-    /// <summary>Whether a write to this range would make a transaction that has read these keys lose.</summary>
+    /// <summary>
+    /// Returns whether a write to a range would cause a conflict for a transaction that has read these keys.
+    /// </summary>
     public bool IsDisturbedBy(KeyRange written) =>
         (written.IsSingle ? keys.Contains(written) : keys.Any(key => written.Contains(key.Start.Span)))
         || ranges.Exists(read => read.Overlaps(written) || MapKeys.MayDerive(written, read));
 
-    /// <summary>Whether the transactions of two places may make each other lose.</summary>
+    /// <summary>Returns whether the transactions of two places may conflict with each other.</summary>
     public bool Meets(TurnKeys other) => IsDisturbedBy(other) || other.IsDisturbedBy(this);
 
     private bool IsDisturbedBy(TurnKeys other) => other.keys.Any(IsDisturbedBy) || other.ranges.Exists(IsDisturbedBy);

@@ -4,21 +4,27 @@ using Loom.Store.Model;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// The queue in which processes wait to change the same keys (X5). Without it, a process near the leader always has the
-/// newer value, and a far one never wins. Each member builds the queue from the requests in the log, so all see the same
-/// order. It is no part of the state, and no outcome depends on it. So it may read this member's clock.
+/// The queue in which processes take turns to change the same keys (rule X5). Without it, a process near the leader
+/// always has the newer value, and the transactions of a far one always conflict.
 /// </summary>
-/// <remarks>The applier alone changes it. Any thread may ask it, and wait.</remarks>
+/// <remarks>
+/// <para>Each member builds the queue from the requests in the log, so all see the same order. The queue is not part of
+/// the replicated state, and no outcome depends on it, so it may read this member's clock.</para>
+/// <para>Only the applier changes the queue. Any thread may query it and wait.</para>
+/// </remarks>
 internal sealed class TurnQueue
 {
-    /// <summary>Beyond this, further processes get no place, and compete as they would without the queue.</summary>
+    /// <summary>
+    /// The max length of the queue. Further processes get no place, and compete as they would without the queue.
+    /// </summary>
     public const int MaxPlaces = 256;
 
     private const int MaxEnded = 4096;
 
     private readonly List<(TurnRequest Request, TurnKeys? Keys)> staged = [];
 
-    // A join that renews a place may reach the log after the turn has ended. It must not take a new place.
+    // The tickets of recently ended turns. A join that renews a place may reach the log after its turn has ended, and
+    // must not take a new place then.
     private readonly HashSet<long> ended = [];
     private readonly Queue<long> endedInOrder = new();
 
@@ -29,10 +35,13 @@ internal sealed class TurnQueue
 
     private long Now => Clock();
 
-    /// <summary>The applier has decided a transaction with a request.</summary>
-    /// <param name="request">The request.</param>
+    /// <summary>
+    /// Notes the request of a transaction that the applier has decided. It takes effect at <see cref="Publish"/>.
+    /// </summary>
+    /// <param name="request">The request to join, renew or leave.</param>
     /// <param name="hasSucceeded">Whether the transaction was applied with its conditions holding.</param>
-    /// <param name="mayWrite">Whether its caller may write a range. A mere reader must not be able to stall writers.</param>
+    /// <param name="mayWrite">Tells whether the caller may write a range. A mere reader must not be able to stall
+    /// writers.</param>
     public void Stage(TurnRequest request, bool hasSucceeded, Func<KeyRange, bool> mayWrite)
     {
         if (hasSucceeded)
@@ -41,7 +50,10 @@ internal sealed class TurnQueue
         }
     }
 
-    /// <summary>The applier has published its batch. Only now may a turn begin, or it would read the state before the last one.</summary>
+    /// <summary>
+    /// Carries out the staged requests, after the applier has published its batch. A turn that started earlier would
+    /// not see the writes of the previous turn.
+    /// </summary>
     public void Publish()
     {
         if (staged.Count == 0 && !Array.Exists(places, static place => place.HasEnded))
@@ -72,7 +84,7 @@ internal sealed class TurnQueue
         places = [.. next];
     }
 
-    /// <summary>Whether a process waits for one of these keys, or has its turn.</summary>
+    /// <summary>Returns whether a process is waiting for one of these keys, or has its turn at them.</summary>
     public bool IsContended(IReadOnlyList<KeyRange> keys)
     {
         Place[] all = places;
@@ -80,7 +92,10 @@ internal sealed class TurnQueue
         return Array.Exists(all, place => !place.HasEnded && place.Keys.Meets(own!));
     }
 
-    /// <summary>Waits for the places that are ahead of this one. Returns false if it must be renewed before they have ended.</summary>
+    /// <summary>
+    /// Waits for the conflicting places that are ahead of a ticket. Returns false if the ticket's place must be renewed
+    /// before they have ended.
+    /// </summary>
     public async ValueTask<bool> AwaitTurnAsync(long ticket, CancellationToken cancellationToken)
     {
         long until = Now + TurnRequest.RenewalMilliseconds;
@@ -101,11 +116,13 @@ internal sealed class TurnQueue
         return true;
     }
 
-    /// <summary>Any thread calls this before it proposes a write. The write goes on afterwards, however the task has ended.</summary>
-    /// <returns>
-    /// Null if the write may go at once. Otherwise a task that ends with the first turn that the write would disturb, and
-    /// after five seconds at most. It does not wait for the later turns, because there may always be more.
-    /// </returns>
+    /// <summary>
+    /// Tells whether a write should wait for another process's turn. Any thread calls it before it proposes a write,
+    /// and then proposes however the task has ended.
+    /// </summary>
+    /// <returns>Null if the write may go at once. Otherwise a task that completes when the first turn that the write
+    /// would disturb has ended, or after five seconds. It does not wait for later turns, because there may always be
+    /// more.</returns>
     public Task? HoldBack(Command command, CancellationToken cancellationToken)
     {
         Place[] all = places;
@@ -161,7 +178,10 @@ internal sealed class TurnQueue
 
         public void End() => left.TrySetResult();
 
-        /// <summary>Returns when the place has ended, at the tick count <paramref name="until"/>, or when the token is cancelled.</summary>
+        /// <summary>
+        /// Completes when the place has ended, when the clock reaches <paramref name="until"/>, or when the token is
+        /// cancelled.
+        /// </summary>
         public async Task AwaitEndAsync(long until, CancellationToken cancellationToken)
         {
             while (!HasEnded && queue.Now < until && !cancellationToken.IsCancellationRequested)

@@ -1,18 +1,21 @@
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// Changes nothing. It puts an act that is no command into the log, so that the audit feed of every member has it at the
-/// same place (decision 0047). The member that acts proposes it as its own, after it has authorized the caller.
+/// Records an action that is not a command itself, such as a backup, and changes no state. It goes through the log so
+/// that the audit feed of every member has it at the same position (decision 0047). The acting member proposes it in
+/// its own name, after it has authorized the caller.
 /// </summary>
-/// <param name="Operation">The name in the feed, such as "backup".</param>
-/// <param name="Actor">What kind of caller asked.</param>
-/// <param name="User">Its name; empty unless it is a user.</param>
+/// <param name="Operation">The name of the action in the feed, such as "backup".</param>
+/// <param name="Actor">The kind of caller that asked.</param>
+/// <param name="User">The caller's name. It is empty unless the caller is a user.</param>
 /// <param name="Member">The name of the member that was asked.</param>
-/// <param name="Text">What was asked for.</param>
+/// <param name="Text">A description of what was asked for.</param>
 internal sealed record AuditNoteCommand(string Operation, AuditActor Actor, string User, string Member, string Text)
     : ControlCommand(CommandKind.AuditNote)
 {
-    /// <summary>Of each text. In UTF-8 they fit <see cref="CommandLimits.MaxNameBytes"/>.</summary>
+    /// <summary>
+    /// The max length of each text, in characters. It then fits <see cref="CommandLimits.MaxNameBytes"/> in UTF-8.
+    /// </summary>
     public const int MaxChars = CommandLimits.MaxNameBytes / 3;
 
     public const string Backup = "backup";

@@ -5,7 +5,10 @@ using MessagePack;
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// The bodies of the commands for users, roles, tokens and the audit feed (see <see cref="CommandWriter"/>):
+/// Encodes and decodes the bodies of the commands for users, roles, tokens and the audit feed.
+/// <see cref="CommandWriter"/> has the frame around them.
+/// </summary>
+/// <remarks>
 /// <code>
 /// switch     = [ flags ]                           flags: 1 enables
 /// user add   = [ flags, name, hash ]               flags: 1 has a password
@@ -18,8 +21,8 @@ namespace Loom.Store.Commands;
 /// uses       = [ [ user, digest, auth revision, index ]… ]
 /// audit note = [ operation, actor, user, member, text ]
 /// </code>
-/// Names and hashes are of the bin type, names in UTF-8.
-/// </summary>
+/// <para>Names and hashes have MessagePack's bin type, and names are in UTF-8.</para>
+/// </remarks>
 internal static class AuthCommandCodec
 {
     public const int DigestBytes = 32;
@@ -99,7 +102,9 @@ internal static class AuthCommandCodec
         }
     }
 
-    /// <summary>Null: the kind is none of these.</summary>
+    /// <summary>
+    /// Decodes the body of a command, or returns null if its kind is not one that this class handles.
+    /// </summary>
     public static Command? Read(ref MessagePackReader reader, int kind)
     {
         switch (kind)
@@ -162,8 +167,8 @@ internal static class AuthCommandCodec
 
     public static string ReadName(ref MessagePackReader reader)
     {
-        // Names are decoded up to the greatest length that was ever proposed. One that is too long is refused by rule,
-        // and not as a damaged command.
+        // The decoder accepts the greatest length that was ever proposed. A name that is merely too long for a user is
+        // then refused by a rule, and not as a damaged command.
         ReadOnlyMemory<byte> name = CommandReader.ReadBytes(ref reader);
         return name.Length <= CommandLimits.MaxNameBytes
             ? Utf8.GetString(name.Span)
@@ -194,7 +199,7 @@ internal static class AuthCommandCodec
     {
         ReadOnlyMemory<byte> hash = CommandReader.ReadBytes(ref reader);
 
-        // A copy: it stays in the state, and must not keep the entry in memory.
+        // Copy the hash, because it stays in the state and must not keep the entry in memory.
         return hash.Length <= AuthLimits.MaxHashBytes
             ? hash.ToArray()
             : throw new CommandFormatException(

@@ -2,13 +2,17 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Commands;
 
-/// <summary>A change of users, roles or of whether they count. Only for root, once they count.</summary>
+/// <summary>
+/// A change of users or roles, or of whether authentication is enabled. While it is enabled, only root may send one.
+/// </summary>
 internal abstract record AuthCommand(CommandKind Kind) : ControlCommand(Kind);
 
 /// <summary>Enables authentication, or disables it.</summary>
 internal sealed record AuthSwitchCommand(bool Enables) : AuthCommand(CommandKind.AuthSwitch);
 
-/// <summary>Adds a user. The password was hashed before: the log never holds one.</summary>
+/// <summary>
+/// Adds a user. The password is hashed before the command is proposed, so the log never holds a password.
+/// </summary>
 internal sealed record UserAddCommand(string Name, ReadOnlyMemory<byte> PasswordHash, bool HasPassword)
     : AuthCommand(CommandKind.UserAdd);
 
@@ -24,22 +28,22 @@ internal sealed record UserRoleCommand(bool Grants, string User, string Role) : 
 internal sealed record RoleCommand(bool Adds, string Name) : AuthCommand(CommandKind.Role);
 
 /// <summary>
-/// Gives a role a permission, in place of the one that it has on the same range; or takes it away, of whatever kind it
-/// is.
+/// Gives a role a permission, which replaces any that it has on the same range. Or it revokes the permission on that
+/// range, whatever its kind.
 /// </summary>
 internal sealed record RolePermissionCommand(bool Grants, string Role, Permission Permission)
     : AuthCommand(CommandKind.RolePermission);
 
 /// <summary>
-/// A token for a user whose password was found to be right at this auth revision. The entry carries a digest of the
-/// token; the caller that asked has the token itself. It is the cluster's own command, because the caller is not
+/// Issues a token to a user whose password was verified at the given auth revision. The log gets only the token's
+/// digest, and the caller keeps the token itself. The cluster proposes it in its own name, because the caller is not
 /// identified yet.
 /// </summary>
 internal sealed record AuthenticateCommand(string User, ReadOnlyMemory<byte> TokenDigest, long AuthRevision)
     : ControlCommand(CommandKind.Authenticate);
 
 /// <summary>
-/// Tokens that are in use on the member that proposes this. Each member begins their time again, and learns of those
-/// that it does not know. It is the cluster's own command.
+/// Names the tokens that are in use on the proposing member. Every member restarts their TTL, and learns those that it
+/// does not know. The cluster proposes it in its own name.
 /// </summary>
 internal sealed record TokenUseCommand(IReadOnlyList<TokenUse> Uses) : ControlCommand(CommandKind.TokenUse);

@@ -2,7 +2,7 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Commands;
 
-/// <summary>What a client asks the replicated state to do. Values of the enum are in the log: never renumber.</summary>
+/// <summary>The kinds of commands. These numbers are stored in the log, so never change them.</summary>
 internal enum CommandKind : byte
 {
     Put = 1,
@@ -14,7 +14,7 @@ internal enum CommandKind : byte
     LeaseRenew = 7,
     LeaseExpire = 8,
 
-    // 9 is kept for leases.
+    // 9 is reserved for leases.
     Alarm = 10,
 
     AuthSwitch = 11,
@@ -41,12 +41,15 @@ internal abstract record Command(CommandKind Kind)
 {
     public CommandKind Kind { get; } = Kind;
 
-    /// <summary>On whose behalf; null: the cluster's own, or the embedding process's, which has every right.</summary>
+    /// <summary>
+    /// The user on whose behalf the command is proposed. It is null for the cluster itself and for the embedding
+    /// process, which have every right.
+    /// </summary>
     public Caller? Caller { get; init; }
 
     /// <summary>
-    /// The agreed date at which it was proposed, in milliseconds since 1970, or 0 if its proposer knew none. Only a command
-    /// that was read from the log has it (T7).
+    /// The agreed date at which the command was proposed, in milliseconds since 1970, or 0 if its proposer knew none.
+    /// It is set only on a command that was read from the log (rule T7).
     /// </summary>
     public long Date { get; set; }
 }
@@ -57,42 +60,50 @@ internal sealed record DeleteCommand(DeleteOperation Delete) : Command(CommandKi
 
 internal sealed record TransactionCommand(Transaction Transaction) : Command(CommandKind.Transaction);
 
-/// <summary>Any command but a put, a delete or a transaction. It holds no operation on keys, and returns no pairs.</summary>
+/// <summary>
+/// Any command but a put, a delete or a transaction. It holds no operation on keys, and returns no pairs.
+/// </summary>
 internal abstract record ControlCommand(CommandKind Kind) : Command(Kind);
 
 internal sealed record CompactCommand(long Revision) : ControlCommand(CommandKind.Compact)
 {
-    /// <summary>Each replica then also removes all that is compacted from its files (S11).</summary>
+    /// <summary>True if each replica must also erase all compacted data from its files (rule S11).</summary>
     public bool Erases { get; init; }
 }
 
-/// <summary>Grants a lease, which its caller owns. The id is the proposer's choice; the time to live has its least already.</summary>
+/// <summary>
+/// Grants a lease, which the command's caller then owns. The proposer has chosen the id, and has already raised the TTL
+/// to the minimum.
+/// </summary>
 internal sealed record LeaseGrantCommand(long Id, long Seconds, LeaseTraits Traits = LeaseTraits.None)
     : ControlCommand(CommandKind.LeaseGrant);
 
-/// <summary>Ends a lease and deletes its keys, whatever its time.</summary>
+/// <summary>Ends a lease and deletes its keys, however much time it has left.</summary>
 internal sealed record LeaseRevokeCommand(long Id) : ControlCommand(CommandKind.LeaseRevoke);
 
-/// <summary>Gives leases their whole time again. One entry carries what many callers asked for. Ids ascend.</summary>
+/// <summary>Restarts the TTL of leases. One command carries many renewals, in ascending order of their ids.</summary>
 internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseRenew);
 
 /// <summary>
-/// Ends those of the leases that are due in the cluster time of this entry (T5), and deletes their keys: who proposes
-/// it cannot end one early.
-/// Only if the leader of <paramref name="Term"/>, who proposes it, took it into the log (P4): at another one it would
-/// come before the renewals that the change of leader held up.
-/// With no lease at all it only marks the time in the log. Ids ascend.
+/// Ends those of the named leases that are due at the cluster time of this entry, and deletes their keys (rule T5). So
+/// the proposer cannot end a lease early. The ids ascend, and a command without ids only records the cluster time in
+/// the log.
 /// </summary>
+/// <remarks>
+/// The leader proposes it, and it takes effect only if it was appended in that leader's <paramref name="Term"/>
+/// (rule P4). At a later leader it would overtake the renewals that the election has held up.
+/// </remarks>
 internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseExpire);
 
-/// <summary>Raises an alarm, or disarms it. <see cref="Alarm.IsAutomatic"/> counts only when it raises.</summary>
+/// <summary>Raises or disarms an alarm. <see cref="Alarm.IsAutomatic"/> matters only when it is raised.</summary>
 internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : ControlCommand(CommandKind.Alarm);
 
-/// <summary>
-/// A payload that no version of Loom's encoder writes. <see cref="IsUnknownVersion"/> tells a newer writer from damage:
-/// the first must stop this member (another one may understand the entry, decision 0030), the second is refused by
-/// every replica alike.
-/// </summary>
+/// <summary>Reports a payload that this version of Loom cannot decode.</summary>
+/// <remarks>
+/// <see cref="IsUnknownVersion"/> tells a newer writer from damage. An entry of a newer version must stop this member,
+/// because other members may understand and apply it (decision 0030). A damaged entry is refused by every replica
+/// alike.
+/// </remarks>
 internal sealed class CommandFormatException(string message, bool isUnknownVersion = false, Exception? inner = null)
     : Exception(message, inner)
 {
@@ -100,25 +111,25 @@ internal sealed class CommandFormatException(string message, bool isUnknownVersi
 }
 
 /// <summary>
-/// Bounds that hold on decode as well as before a proposal, so that no payload makes a replica allocate more than it
-/// was sent.
+/// Limits that are checked when a command is decoded, as well as before it is proposed. So no payload can make a
+/// replica allocate more than it was sent.
 /// </summary>
 internal static class CommandLimits
 {
     /// <summary>
-    /// No name of a user or role is decoded beyond this; the rule's own limit
-    /// (<see cref="Model.AuthLimits.MaxNameBytes"/>) is lower.
+    /// The max length of a name of a user or role that is decoded. The limit that the rules enforce,
+    /// <see cref="Model.AuthLimits.MaxNameBytes"/>, is lower.
     /// </summary>
     public const int MaxNameBytes = 4096;
 
-    /// <summary>Leases that one entry renews or ends at most.</summary>
+    /// <summary>The max number of leases that one entry renews or ends.</summary>
     public const int MaxLeases = 1024;
 
-    /// <summary>Tokens that one entry names as used at most.</summary>
+    /// <summary>The max number of tokens that one entry names as used.</summary>
     public const int MaxTokenUses = 256;
 
     /// <summary>
-    /// No payload is decoded beyond this; the facade's own limit (LoomOptions.MaxRequestBytes) is lower.
+    /// The max size of a payload that is decoded. The limit for callers, <c>LoomOptions.MaxRequestBytes</c>, is lower.
     /// </summary>
     public const int MaxPayloadBytes = 16 * 1024 * 1024;
 }

@@ -5,14 +5,17 @@ using MessagePack;
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// Bytes → command. Whatever the bytes are, the only exception is <see cref="CommandFormatException"/>, and nothing is
-/// allocated for a length that the payload does not hold. Keys and values are slices of the payload: entry memory is
-/// never reused (L10).
+/// Decodes the bytes of a log entry into a command. <see cref="CommandWriter"/> describes the format.
 /// </summary>
+/// <remarks>
+/// Whatever the bytes are, the only exception is <see cref="CommandFormatException"/>, and nothing is allocated for a
+/// length that the payload does not hold. Keys and values are slices of the payload, which is safe because the memory
+/// of an entry is never reused (rule L10).
+/// </remarks>
 internal static class CommandReader
 {
-    /// <summary>No operation or condition takes less of a payload.</summary>
-    private const int LeastElementBytes = 4;
+    /// <summary>The min number of bytes that an operation or a condition takes in a payload.</summary>
+    private const int MinElementBytes = 4;
 
     public static Command Decode(ReadOnlyMemory<byte> payload)
     {
@@ -73,7 +76,7 @@ internal static class CommandReader
             case (int)CommandKind.Delete:
                 return new DeleteCommand(ReadDelete(ref reader));
             case (int)CommandKind.Transaction:
-                int room = payload.Length / LeastElementBytes;
+                int room = payload.Length / MinElementBytes;
                 return new TransactionCommand(ReadTransaction(ref reader, OperationLimits.MaxNesting, ref room));
             case (int)CommandKind.Compact:
                 return ReadCompact(ref reader);
@@ -175,8 +178,9 @@ internal static class CommandReader
     }
 
     /// <summary>
-    /// How many operations are allowed is a rule of the machine; here <paramref name="nesting"/> bounds the recursion,
-    /// and <paramref name="room"/> what is allocated: no more than the payload can hold.
+    /// Decodes a transaction. The rules decide later how many operations are allowed. Here <paramref name="nesting"/>
+    /// only bounds the recursion, and <paramref name="room"/> bounds the allocated elements to what the payload can
+    /// hold.
     /// </summary>
     private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
     {
@@ -283,7 +287,9 @@ internal static class CommandReader
         return new KeyRange(start, ReadBytes(ref reader));
     }
 
-    /// <summary>A slice of the payload: a sequence over one memory has one segment.</summary>
+    /// <summary>
+    /// Reads a byte string as a slice of the payload. A sequence over one block of memory has only one segment.
+    /// </summary>
     internal static ReadOnlyMemory<byte> ReadBytes(ref MessagePackReader reader)
     {
         ReadOnlySequence<byte> bytes = reader.ReadBytes()

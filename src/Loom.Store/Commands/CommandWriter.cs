@@ -5,42 +5,52 @@ using MessagePack;
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// Command → bytes, MessagePack by hand (no reflection, one form per command):
+/// Encodes a command into the bytes of a log entry. The format is MessagePack, written by hand without reflection, so
+/// that the same command has the same bytes on every runtime.
+/// </summary>
+/// <remarks>
 /// <code>
-/// payload     = [ format:1, kind, body ]                         the cluster's own, or the embedding process's
-///             | [ format:2, kind, [ user, auth revision, body ] ]   a caller's
-///                                                                format + 16: it reads values
-///                                                                it may have a fourth field: its date, always as uint64
-/// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
-///                                                                it may have a fifth field: indexed values
-/// delete      = [ flags, start, end ]                            flags: 1 previous pairs
-/// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
-///                                                                the outermost one may have two more fields: whether it is a group, and nil or a turn
+/// payload     = [ format:1, kind, body ]                            from the cluster or the embedding process
+///             | [ format:2, kind, [ user, auth revision, body ] ]   from a caller
+///               16 is added to the format if the command reads values.
+///               An optional fourth field has the date, always as uint64.
+/// put         = [ flags, key, value, lease ]
+///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
+///               An optional fifth field has the indexed values.
+/// delete      = [ flags, start, end ]                               flags: 1 previous pairs
+/// transaction = [ [compare…], [operation…], [operation…] ]
+///               The outermost one may have two more fields: whether it is a group, and nil or a turn.
+/// operation   = [ tag, body ]
+///               tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
 /// turn        = [ ticket, step, [ start, end, … ] ]
 /// compare     = [ target, result, start, end, number, value ]
-/// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]     flags: 1 keys only, 2 count only
-/// compact     = [ revision ]
-/// grant       = [ lease, seconds ] | [ lease, seconds, traits ]  traits: 1 ends with its keys, 2 reserved
+/// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]
+///               flags: 1 keys only, 2 count only
+/// compact     = [ revision ] | [ revision, flags ]                  flags: 1 erases
+/// grant       = [ lease, seconds ] | [ lease, seconds, traits ]     traits: 1 ends with its keys, 2 reserved
 /// revoke      = [ lease ]
-/// renew       = [ lease… ]                                       ascending
-/// expire      = [ term, [ lease… ] ]                             ascending
-/// alarm       = [ flags, kind, member ]                          flags: 1 raises, 2 automatic
+/// renew       = [ lease… ]                                          ascending
+/// expire      = [ term, [ lease… ] ]                                ascending
+/// alarm       = [ flags, kind, member ]                             flags: 1 raises, 2 automatic
 /// </code>
-/// The bodies for users and roles are <see cref="AuthCommandCodec"/>'s. Integers take their shortest form, bytes the
-/// bin type; the same command has the same bytes on every runtime.
-/// </summary>
+/// <para>Integers take their shortest form, and bytes have the bin type. <see cref="AuthCommandCodec"/> has the bodies
+/// for users and roles, and <see cref="ImportStepCodec"/> those of an import.</para>
+/// </remarks>
 internal static class CommandWriter
 {
     public const int Format = 1;
     public const int FormatWithCaller = 2;
 
-    /// <summary>Added to the format if the outcome depends on stored values. So the applier sees that without decoding.</summary>
+    /// <summary>
+    /// This flag is added to the format if the outcome depends on stored values, so that the applier sees that without
+    /// decoding.
+    /// </summary>
     public const int ReadsValuesFlag = 16;
 
-    /// <summary>What a date adds to a payload.</summary>
+    /// <summary>The number of bytes that a date adds to a payload.</summary>
     public const int DateBytes = 9;
 
-    /// <summary>A thread keeps no larger buffer for its next command.</summary>
+    /// <summary>The max size of the buffer that a thread keeps for its next command.</summary>
     private const int MaxKeptBytes = 64 << 10;
 
     [ThreadStatic]
@@ -48,12 +58,15 @@ internal static class CommandWriter
 
     public static byte[] Encode(Command command) => Write(command, command.Date).ToArray();
 
-    /// <summary>The bytes are valid until this thread writes another command.</summary>
-    /// <param name="command">What to write.</param>
-    /// <param name="date">Its <see cref="Command.Date"/>.</param>
+    /// <summary>
+    /// Encodes a command into this thread's buffer. The bytes are valid until the thread encodes another command.
+    /// </summary>
+    /// <param name="command">The command.</param>
+    /// <param name="date">The <see cref="Command.Date"/> to write, or 0 for none.</param>
     public static ReadOnlySpan<byte> Write(Command command, long date = 0)
     {
-        // Taken away while it is used: a list of operations is the caller's code, and may write, too.
+        // Take the buffer away while it is in use, because a list of operations is the caller's code and may itself
+        // write.
         ArrayBufferWriter<byte> buffer = kept ?? new();
         kept = null;
         buffer.ResetWrittenCount();
@@ -82,17 +95,21 @@ internal static class CommandWriter
         return buffer.WrittenSpan;
     }
 
-    // [ format, kind, body ]: the array's header and the format take a byte each.
+    // The offset of the kind in [ format, kind, body ]. The array's header and the format take one byte each.
     private const int KindAt = 2;
 
-    /// <summary>Kind of an encoded command, looked at without decoding it; 0: it is none.</summary>
+    /// <summary>
+    /// Returns the kind of an encoded command without decoding it, or 0 if the payload is too short to have one.
+    /// </summary>
     public static CommandKind KindOf(ReadOnlySpan<byte> payload) =>
         payload.Length <= KindAt ? 0 : (CommandKind)payload[KindAt];
 
     public static bool ReadsValues(ReadOnlySpan<byte> payload) =>
         payload.Length > KindAt && (payload[KindAt - 1] & ReadsValuesFlag) != 0;
 
-    /// <summary>Whether it compares a value, or has a put that needs the record of its key.</summary>
+    /// <summary>
+    /// Returns whether a command compares a value, or has a put that needs the stored record of its key.
+    /// </summary>
     public static bool ReadsValues(Command command) =>
         command is PutCommand put
             ? ReadsValues(put.Put)
@@ -116,13 +133,14 @@ internal static class CommandWriter
         || (operation is NestedOperation nested && ReadsValues(nested.Transaction));
 
     /// <summary>
-    /// Whether it may share an entry (P7). Other kinds may take their entry's index for a name. A command that reads
-    /// values may have to wait for them (S9), and an entry cannot pause in the middle.
+    /// Returns whether a command may share a log entry with other writes (rule P7). Only puts, deletes and transactions
+    /// may, because other kinds can use their entry's index as an id. A command that reads values may not either: it
+    /// may have to wait for a repair (rule S9), and an entry cannot pause in the middle.
     /// </summary>
     public static bool MayShare(ReadOnlySpan<byte> payload) =>
         KindOf(payload) is CommandKind.Put or CommandKind.Delete or CommandKind.Transaction && !ReadsValues(payload);
 
-    /// <summary>The kind in words, for the log.</summary>
+    /// <summary>Returns a few words for a kind of command, for log and error messages.</summary>
     public static string Describe(CommandKind of) =>
         of switch
         {
@@ -194,9 +212,12 @@ internal static class CommandWriter
     }
 
     private static int EstimateBytes(Command command) =>
-        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40 + DateBytes
-        : command is ImportRecords step ? ImportStepCodec.EstimateBytes(step)
-        : 256;
+        command switch
+        {
+            PutCommand put => put.Put.Key.Length + put.Put.Value.Length + 40 + DateBytes,
+            ImportRecords step => ImportStepCodec.EstimateBytes(step),
+            _ => 256,
+        };
 
     private static void Write(ref MessagePackWriter writer, IReadOnlyList<long> leases)
     {

@@ -3,17 +3,19 @@ using MessagePack;
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// The bodies of the steps of an import (<see cref="CommandWriter"/> has the frame):
+/// Encodes and decodes the bodies of the steps of an import. <see cref="CommandWriter"/> has the frame around them.
+/// </summary>
+/// <remarks>
 /// <code>
 /// begin   = [ run, source ]
 /// records = [ run, compacted, [ [ main, sub, key, value, create, version, lease ]… ] ]
 /// leases  = [ run, [ [ lease, seconds ]… ] ]
 /// finish  = [ run, revision, users ]
 /// </code>
-/// </summary>
+/// </remarks>
 internal static class ImportStepCodec
 {
-    /// <summary>Records or leases in one step. More would hold the applier for too long.</summary>
+    /// <summary>The max number of records or leases in one step. More would block the applier for too long.</summary>
     public const int MaxItems = 16_384;
 
     public static int EstimateBytes(ImportRecords step) =>

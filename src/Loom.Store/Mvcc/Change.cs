@@ -14,7 +14,10 @@ internal readonly record struct Change(
     public KeyValue ToPair() =>
         new(Key, Value, new Revision(Create), new Revision(At.Main), Version, new LeaseId(Lease));
 
-    /// <summary>As the index will know it. Its record is not written yet, so its mark has a size and no hash.</summary>
+    /// <summary>
+    /// Returns this version as the index will know it. Its record is not written yet, so its mark has a size but no
+    /// hash.
+    /// </summary>
     public KeyHead ToHead() =>
         new(At, IsTombstone, Create, Version, new RecordMark(0, RecordCodec.Size(this), Lease != 0));
 }

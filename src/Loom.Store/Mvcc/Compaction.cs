@@ -1,15 +1,17 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The physical side of compaction. Logically it is over when its revision is published; trimming the index and
-/// removing records follows in steps, so that no step stops the applier for long. A younger compaction takes over where
-/// the older one stands, and then goes round once more: taking over from the start, compactions that come faster than
-/// one is trimmed would never reach the last keys.
-/// Not part of the replicated state: replicas may be at different steps.
+/// Does the physical work of a compaction. Logically a compaction is complete once its revision is published. Trimming
+/// the index and removing the records follow in small steps, so that no step stops the applier for long.
 /// </summary>
-/// <param name="index">What is trimmed.</param>
-/// <param name="records">What is removed.</param>
-/// <param name="trimmed">A compaction that everything is trimmed for already; -1: none.</param>
+/// <remarks>
+/// A newer compaction continues where the older one stands, and then goes round all keys once more. If it started from
+/// the first key, frequent compactions would never reach the last ones. None of this is replicated, so replicas may be
+/// at different steps.
+/// </remarks>
+/// <param name="index">The index to trim.</param>
+/// <param name="records">The store from which the dropped records are removed.</param>
+/// <param name="trimmed">The revision of a compaction that is already fully trimmed, or -1.</param>
 internal sealed class Compaction(KeyIndex index, IRecordStore records, long trimmed = -1)
 {
     private readonly List<RecordKey> removed = [];
@@ -18,12 +20,12 @@ internal sealed class Compaction(KeyIndex index, IRecordStore records, long trim
     private long round = trimmed;
     private long done = trimmed;
 
-    /// <summary>The last compaction that ran to its end. Any thread.</summary>
+    /// <summary>The revision of the last compaction that is fully trimmed. Any thread may read it.</summary>
     public long Done => Volatile.Read(ref done);
 
     public void Begin(long compactTo) => newest = compactTo;
 
-    /// <summary>Looks at up to <paramref name="budget"/> keys. False: nothing was left to do.</summary>
+    /// <summary>Trims up to <paramref name="budget"/> keys. Returns whether there is more to do.</summary>
     public bool Step(int budget)
     {
         if (Done == newest)
@@ -31,7 +33,7 @@ internal sealed class Compaction(KeyIndex index, IRecordStore records, long trim
             return false;
         }
 
-        // What a round began with, all keys are trimmed to at its end.
+        // At the end of a round, all keys are trimmed at least to the revision with which the round started.
         round = isInRound ? round : newest;
         removed.Clear();
         isInRound = !index.Compact(newest, budget, removed);

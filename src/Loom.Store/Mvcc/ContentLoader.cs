@@ -1,19 +1,19 @@
 namespace Loom.Store.Mvcc;
 
-/// <summary>Sums of a state that is loaded key by key.</summary>
+/// <summary>Builds the <see cref="StateContent"/> of a state that is being loaded, key by key.</summary>
 internal sealed class ContentLoader
 {
     private readonly List<(long Expiry, RecordMark Mark)> expiring = [];
     private readonly List<KeyVersion> newestTombstones = [];
     private ContentSums sums;
 
-    /// <summary>What was added so far.</summary>
+    /// <summary>The sums over all versions that were added so far.</summary>
     public ContentSums Sums => sums;
 
-    /// <summary>The same, of the value of each live key.</summary>
+    /// <summary>The sums over only the current version of each live key.</summary>
     public ContentSums Live { get; private set; }
 
-    /// <summary>All versions of one key that the state holds, oldest first.</summary>
+    /// <summary>Adds all versions that the state holds of one key, oldest first.</summary>
     public void Add(ReadOnlySpan<KeyVersion> versions)
     {
         for (int i = 0; i < versions.Length; i++)
@@ -40,7 +40,7 @@ internal sealed class ContentLoader
         }
     }
 
-    /// <summary>The content, to be kept up by the applier from here on.</summary>
+    /// <summary>Returns the finished content, which the applier keeps up to date from here on.</summary>
     public StateContent Complete() => StateContent.Load(sums, expiring, newestTombstones);
 
     private void AddLastTombstone(in KeyVersion version)

@@ -3,8 +3,8 @@ using Loom.Raft;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// Records that last as long as the process: every life starts with an empty store, and the log is replayed from its
-/// start.
+/// A record directory that keeps nothing across restarts. Each process starts with an empty store, and replays the
+/// whole log.
 /// </summary>
 internal sealed class EmptyRecords(Func<IRecordStore> open, Func<IRecordStore> openBeside) : IRecordDirectory
 {

@@ -3,10 +3,14 @@ using System.Runtime.InteropServices;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The versions that a later compaction takes out of the state, in the order of the revision from which on it does: 16
-/// bytes each, in blocks that know their own sums, so that a compaction of millions costs the applier a look at each
-/// block. As long as the history that the index keeps, and dropped with it.
+/// A queue of the versions that a future compaction will drop, ordered by their <i>expiry</i>: the lowest revision at
+/// which a compaction drops them.
 /// </summary>
+/// <remarks>
+/// Each version takes 16 bytes. They are kept in blocks that know their own sums, so a compaction of millions of
+/// versions costs the applier only one look at each block. The queue is as long as the history in the index, and
+/// shrinks with it.
+/// </remarks>
 internal sealed class ExpiringVersions
 {
     private const int BlockLength = 1024;
@@ -19,7 +23,8 @@ internal sealed class ExpiringVersions
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Adds a version that no state compacted at <paramref name="expiry"/> or later holds. Expiries never fall.
+    /// Adds a version that a compaction at <paramref name="expiry"/> or later drops. The expiry must not be lower than
+    /// the previous one.
     /// </summary>
     public void Add(long expiry, in RecordMark mark)
     {
@@ -35,8 +40,8 @@ internal sealed class ExpiringVersions
     }
 
     /// <summary>
-    /// The lowest revision at which a compaction drops so many bytes and so many versions. If there are not so many, it is
-    /// the highest one possible.
+    /// Returns the lowest revision at which a compaction drops at least this many bytes and versions. If there are not
+    /// that many, it returns the highest revision possible.
     /// </summary>
     public long RevisionThatDrops(long bytes, long versions, int overheadBytes)
     {
@@ -55,7 +60,9 @@ internal sealed class ExpiringVersions
         return long.MaxValue;
     }
 
-    /// <summary>Takes what a compaction at <paramref name="revision"/> drops.</summary>
+    /// <summary>
+    /// Removes the versions that a compaction at <paramref name="revision"/> drops, and returns their sums.
+    /// </summary>
     public ContentSums Take(long revision)
     {
         ContentSums taken = TakeBlocks(revision);
@@ -103,7 +110,7 @@ internal sealed class ExpiringVersions
 
         public int Count { get; private set; }
 
-        /// <summary>Of what was not taken yet.</summary>
+        /// <summary>The sums over the versions of this block that have not been removed yet.</summary>
         public ContentSums Sums { get; private set; }
 
         public void Add(long expiry, in RecordMark mark)

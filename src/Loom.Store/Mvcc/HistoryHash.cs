@@ -5,17 +5,18 @@ using Loom.Platform;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// etcd's HashKV, bit for bit: crc32c over <c>"key"</c> and then, for every record up to the revision in order, its
-/// 17-byte key
-/// <c>be64(main) '_' be64(sub)</c> (+ <c>'t'</c> for a tombstone) and its marshalled <c>mvccpb.KeyValue</c> (of a
-/// tombstone only the key).
-/// Below the compacted revision a record counts only if it is its key's live version at the hashed revision; when no
-/// key is live there, everything that survives the compaction counts. So equal hashes mean equal histories, whatever
-/// was physically trimmed when.
+/// Computes etcd's HashKV, bit for bit. Equal hashes mean equal histories, however far each replica has trimmed.
 /// </summary>
+/// <remarks>
+/// <para>It is a CRC-32C over <c>"key"</c> and then over every record up to the revision, in order. A record adds its
+/// 17-byte key <c>be64(main) '_' be64(sub)</c>, followed by <c>'t'</c> for a tombstone, and its marshalled
+/// <c>mvccpb.KeyValue</c>, which for a tombstone has only the key.</para>
+/// <para>Up to the compacted revision, a record counts only if it is its key's live version at the hashed revision. If
+/// no key at all is live there, everything that survives the compaction counts.</para>
+/// </remarks>
 internal static class HistoryHash
 {
-    // Versions that are looked at in one tree; no more records are read together.
+    // The number of versions in one walk of the index, and the max number of records that are read together.
     private const int Page = 256;
 
     public static uint Compute(
@@ -31,7 +32,7 @@ internal static class HistoryHash
             survivors = [];
         new VersionPages(index, compactRevision, revision, Page, Sort).WalkAll(cancellationToken);
 
-        // "No key is live" counts every key, also those whose live version is younger than the compaction.
+        // "No key is live" refers to all keys, including those whose live version is newer than the compaction.
         counted.AddRange(live.Count == 0 && !AnyLive(index, revision) ? survivors : live);
         counted.Sort();
         return Hash(records, CollectionsMarshal.AsSpan(counted), cancellationToken);
@@ -82,7 +83,7 @@ internal static class HistoryHash
     private static void Append(ref uint crc, RecordKey at, ReadOnlyMemory<byte> record) =>
         Append(ref crc, at, RecordCodec.Read(at, record), RecordCodec.IsTombstone(record.Span));
 
-    /// <summary>Adds one record to a sum.</summary>
+    /// <summary>Adds one record to a running CRC.</summary>
     public static void Append(ref uint crc, RecordKey at, KeyValue pair, bool tombstone)
     {
         Span<byte> header = stackalloc byte[18];
@@ -95,7 +96,8 @@ internal static class HistoryHash
     }
 
     /// <summary>
-    /// mvccpb.KeyValue in protobuf: key=1 create_revision=2 mod_revision=3 version=4 value=5 lease=6, zeros left out.
+    /// Adds a pair as protobuf encodes an mvccpb.KeyValue: key=1, create_revision=2, mod_revision=3, version=4,
+    /// value=5, lease=6. Fields that are zero are left out.
     /// </summary>
     private static void AppendPair(ref uint crc, KeyValue pair, bool tombstone)
     {

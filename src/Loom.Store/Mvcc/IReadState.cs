@@ -8,43 +8,60 @@ namespace Loom.Store.Mvcc;
 /// </summary>
 internal interface IReadState
 {
-    /// <summary>Current revision: the header of a response.</summary>
+    /// <summary>The current revision, which goes into the header of a response.</summary>
     long Revision { get; }
 
-    /// <summary>Compacted revision; -1 when never compacted.</summary>
+    /// <summary>The compacted revision, or -1 if the state was never compacted.</summary>
     long CompactRevision { get; }
 
-    /// <summary>Newest version of a live key without reading its record where the index knows it.</summary>
+    /// <summary>
+    /// Finds the newest version of a live key. It reads the record only if the index does not know the version's
+    /// numbers.
+    /// </summary>
     bool TryGetHead(ReadOnlyMemory<byte> key, out KeyHead head);
 
-    /// <summary>The pair of a key at a revision (≤ 0: the newest), or null.</summary>
+    /// <summary>
+    /// Returns a key with its value at a revision, or null if it does not exist then. A revision of 0 or less means the
+    /// newest.
+    /// </summary>
     KeyValue? Find(ReadOnlyMemory<byte> key, long revision);
 
     /// <summary>
-    /// Walks the live keys of a range at a revision (≤ 0: the newest), in key order or last first, with what the index knows of them
-    /// (<see cref="KeyHead.IsKnown"/>). No record is read.
-    /// The visitor must not wait or read from a disk: it takes a page of places, and <see cref="Read"/> brings their
-    /// pairs.
+    /// Walks the live keys of a range at a revision, ascending or descending, and reads no record. A revision of 0 or
+    /// less means the newest. The visitor gets what the index knows of each key (<see cref="KeyHead.IsKnown"/>).
     /// </summary>
+    /// <remarks>
+    /// The visitor must not wait or read from a disk. It should collect a page of positions, whose pairs
+    /// <see cref="Read"/> then fetches.
+    /// </remarks>
     void Visit<TVisitor>(KeyRange range, long revision, ref TVisitor visitor, bool isDescending = false)
         where TVisitor : struct, IKeyVisitor;
 
     /// <summary>
-    /// Of a key that a walk of the newest state gives: its lease, or 0. False: only the record tells.
+    /// Gets the lease of a key from a walk of the newest state, or 0 if it has none. Returns false if only the record
+    /// can tell.
     /// </summary>
     bool TryGetLease(ReadOnlySpan<byte> key, in KeyHead head, out long lease);
 
-    /// <summary>Adds the pairs at the places that a walk gave. The caller bounds what they weigh together.</summary>
+    /// <summary>
+    /// Adds the pairs at the positions that a walk has found. The caller must bound their total size.
+    /// </summary>
     void Read(ReadOnlySpan<RecordKey> places, List<KeyValue> pairs);
 
-    /// <summary>How many keys of a range are live at a revision (≤ 0: the newest).</summary>
+    /// <summary>
+    /// Returns how many keys of a range are live at a revision. A revision of 0 or less means the newest.
+    /// </summary>
     long Count(KeyRange range, long revision);
 
     /// <summary>
-    /// The response will hold so many more bytes until it has left. Called before they are read, where that is known.
+    /// Charges bytes to the memory limit of the response, which holds them until it is sent. It is called before they
+    /// are read, if their size is known.
     /// </summary>
     void Hold(long bytes);
 
-    /// <summary>The same for each key of a range, up to a limit (≤ 0: all): asked before they are gathered.</summary>
+    /// <summary>
+    /// Charges <paramref name="bytesOfEach"/> for each key of a range, before the keys are collected. It counts up to
+    /// <paramref name="limit"/> keys, or all if that is 0 or less.
+    /// </summary>
     void Hold(KeyRange range, long revision, long limit, long bytesOfEach);
 }

@@ -2,34 +2,36 @@ using Loom.Raft;
 
 namespace Loom.Store.Mvcc;
 
-/// <summary>What is kept with the records at a checkpoint, and given back with them.</summary>
-/// <param name="At">Where in the log the records stand, and Raft's section.</param>
-/// <param name="State">What the machine itself must know (<see cref="State.StateHeader"/>): opaque here.</param>
+/// <summary>What a checkpoint stores besides the records, and returns with them when it is opened.</summary>
+/// <param name="At">The position in the log that the records reflect, with Raft's own section.</param>
+/// <param name="State">The machine's encoded <see cref="State.StateHeader"/>, which is opaque to this layer.</param>
 internal sealed record StoredState(StatePosition At, ReadOnlyMemory<byte> State);
 
 /// <summary>
-/// Where the records of a replica live across restarts: FASTER's files in production (Storage/), memory in the
-/// simulator.
+/// Keeps the records of a replica across restarts. In production these are FASTER's files (see the folder Storage), and
+/// in the simulator it is memory.
 /// </summary>
 internal interface IRecordDirectory
 {
     /// <summary>
-    /// Opens the newest checkpoint that is whole, else the one before it, and shows every record of it to a rebuild of
-    /// its own. With none: an empty store, if the log reaches back to its start.
-    /// Once, before everything else; the directory is this process's alone.
+    /// Opens the newest intact checkpoint, or else the one before it, and passes each of its records to a new rebuild.
+    /// Without a checkpoint it opens an empty store, provided that the log is complete from its start.
     /// </summary>
-    /// <exception cref="Raft.SnapshotNeededException">Nothing there can be used, and the log does not go back to its
+    /// <remarks>
+    /// It is called once, before anything else, when this process has the directory to itself.
+    /// </remarks>
+    /// <exception cref="Raft.SnapshotNeededException">No checkpoint can be used, and the log is not complete from its
     /// start. Nothing was changed.</exception>
-    /// <exception cref="Raft.RaftException">CannotOpen: it belongs to another cluster or member, or to a newer
-    /// version.</exception>
+    /// <exception cref="Raft.RaftException">CannotOpen, if the directory belongs to another cluster or member, or to a
+    /// newer version.</exception>
     OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild);
 
     /// <inheritdoc cref="IReplicatedStateMachine.FindCheckpoint"/>
     long FindCheckpoint() => 0;
 
     /// <summary>
-    /// Up to which revision this replica has erased compacted values from its files (S11). A new value is durable when the
-    /// setter returns. Any thread may read it. A directory in memory has no files, and keeps nothing.
+    /// The revision up to which this replica has erased compacted values from its files (rule S11). A new value is
+    /// durable when the setter returns. Any thread may read it. A directory in memory has no files, and keeps no value.
     /// </summary>
     long ErasedRevision
     {
@@ -37,72 +39,83 @@ internal interface IRecordDirectory
         set { }
     }
 
-    /// <summary>What is intact of a state that could not be opened, until a snapshot has replaced it. Null: there is none.</summary>
+    /// <summary>
+    /// Returns the intact records of a state that could not be opened, until a snapshot has replaced it. Returns null
+    /// if there is no such state.
+    /// </summary>
     IRecordReads? ReadGivenUp() => null;
 
     /// <summary>
-    /// The state that was opened here, and every checkpoint of it, is wrong (S5): no <see cref="Open"/> uses one of
-    /// them again, only what is installed after this. Durable on return. Any thread.
+    /// Marks the opened state and all its checkpoints as wrong (rule S5). <see cref="Open"/> never uses them again, but
+    /// only a state that is installed later. The mark is durable on return, and any thread may call this.
     /// </summary>
     void Condemn();
 
     /// <summary>
-    /// Begins an empty store beside the present one, for a state that is installed (S3). Not on the applier's thread;
-    /// one at a time.
+    /// Creates an empty store beside the current one, to receive a snapshot (rule S3). It is not called on the
+    /// applier's thread, and only one installation runs at a time.
     /// </summary>
     IRecordInstallation BeginInstall();
 }
 
-/// <summary>
-/// A store that is filled beside the present one. Order: everything is appended, <see cref="Complete"/>, later, once
-/// the log's base is flushed, <see cref="Adopt"/>; a crash in between is finished by
-/// <see cref="IRecordDirectory.Open"/>. Disposed before it is complete it is deleted; a complete one that was not
-/// adopted stays for <see cref="IRecordDirectory.Open"/>, or until the next begins.
-/// </summary>
+/// <summary>A record store that is being filled from a snapshot, beside the current one.</summary>
+/// <remarks>
+/// <para>First all records are appended, and then <see cref="Complete"/> is called. <see cref="Adopt"/> follows once
+/// the log has flushed its new base. If the process crashes in between, <see cref="IRecordDirectory.Open"/> finishes
+/// the switch.</para>
+/// <para>Disposing of an incomplete installation deletes it. A complete one that was not adopted stays for
+/// <see cref="IRecordDirectory.Open"/>, or until the next installation starts.</para>
+/// </remarks>
 internal interface IRecordInstallation : IDisposable
 {
-    /// <summary>The store: append in any order, from one thread.</summary>
+    /// <summary>The new store. One thread appends the records to it, in any order.</summary>
     IRecordStore Records { get; }
 
     /// <summary>
-    /// Makes the records durable as a checkpoint that is not in force yet. Blocks as long as the disk takes.
+    /// Makes the records durable, as a checkpoint that is not in use yet. It blocks for as long as the disk takes.
     /// </summary>
     void Complete(StoredState state);
 
     /// <summary>
-    /// The applier's thread: puts it in the place of every checkpoint so far, durable on return. A checkpoint that is
-    /// under way is waited for.
+    /// Replaces all earlier checkpoints with this one, durably on return. It first waits for a checkpoint that is under
+    /// way. The applier's thread calls it.
     /// </summary>
     void Adopt();
 
-    /// <summary>Deletes the records that it replaced; their store is closed.</summary>
+    /// <summary>Deletes the records that this installation has replaced. Their store must be closed.</summary>
     void DeleteReplaced();
 }
 
 /// <summary>
-/// Builds from records what lives in memory only. May throw Corruption from either member: then the checkpoint is not
-/// usable.
+/// Rebuilds from the records what lives only in memory, such as the index. Its methods may throw Corruption, which
+/// means that the checkpoint is unusable.
 /// </summary>
 internal interface IRecordRebuild
 {
-    /// <summary>At least so many records will come.</summary>
+    /// <summary>The min number of records that will be added.</summary>
     long ExpectedRecords { get; }
 
-    /// <summary>Whether a <see cref="Preview"/> of the records may save memory. The result is the same without it.</summary>
+    /// <summary>
+    /// True if a <see cref="Preview"/> of the records may save memory. The result is the same without it.
+    /// </summary>
     bool WantsPreview { get; }
 
     /// <summary>Shows a record before the first <see cref="Add"/>, in any order.</summary>
     void Preview(RecordKey at, in RecordHeader header);
 
-    /// <summary>One record or piece of one; in no promised order, and the same one perhaps twice.</summary>
+    /// <summary>
+    /// Adds one record, or one piece of a record. They come in any order, and the same one may come twice.
+    /// </summary>
     void Add(RecordKey at, in RecordHeader header, RecordMark mark);
 
-    /// <summary>All were added: checks that together they are the state that was kept.</summary>
+    /// <summary>
+    /// Is called after the last record, and checks that the records add up to the state that the checkpoint describes.
+    /// </summary>
     void Finish();
 }
 
-/// <summary>A store that was opened.</summary>
-/// <param name="Records">The records.</param>
-/// <param name="State">What was kept with them; null: the store is empty.</param>
-/// <param name="PreviousIndex">Log index of the checkpoint before this one; 0: there is none.</param>
+/// <summary>The result of opening a record directory.</summary>
+/// <param name="Records">The record store.</param>
+/// <param name="State">What the checkpoint has stored with the records, or null if the store is empty.</param>
+/// <param name="PreviousIndex">The log index of the previous checkpoint, or 0 if there is none.</param>
 internal sealed record OpenedRecords(IRecordStore Records, StoredState? State, long PreviousIndex);

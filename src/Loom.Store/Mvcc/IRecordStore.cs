@@ -2,29 +2,35 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Mvcc;
 
-/// <summary>Key of a record: a revision (S1). Sub counts the changes inside one transaction from 0.</summary>
+/// <summary>
+/// The position of a record, under which the record store keeps it (rule S1). Main is the revision, and Sub counts the
+/// changes within that revision from 0.
+/// </summary>
 internal readonly record struct RecordKey(long Main, int Sub) : IComparable<RecordKey>
 {
-    /// <summary>Smaller than every record's.</summary>
+    /// <summary>A position below that of every record.</summary>
     public static readonly RecordKey BeforeAll = new(-1, 0);
 
     public int CompareTo(RecordKey other) => Main != other.Main ? Main.CompareTo(other.Main) : Sub.CompareTo(other.Sub);
 }
 
-/// <summary>Reads of records by revision.</summary>
+/// <summary>Reads records by their revision.</summary>
 internal interface IRecordReads
 {
     /// <summary>
-    /// Reads one record into a fresh or shared array that the caller must not change. Synchronous; a cold one costs a
-    /// disk read. Not found for a key that the index calls live is damage: only the caller knows what is live. A
-    /// removed record may still be found. Of a damaged record without a good copy it gives the <see cref="RecordStub"/>.
+    /// Reads one record into an array that may be shared, so the caller must not change it. It is synchronous, and a
+    /// record that is not in memory costs a disk read.
     /// </summary>
+    /// <remarks>
+    /// If a record that the index refers to is not found, that is damage, but only the caller can know. A removed
+    /// record may still be found. For a damaged record without a good copy, the result is its <see cref="RecordStub"/>.
+    /// </remarks>
     bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record);
 
-    /// <summary>As above, but a record that fits may be copied into <paramref name="buffer"/>.</summary>
+    /// <summary>Reads one record, and may copy it into <paramref name="buffer"/> if it fits.</summary>
     bool TryRead(RecordKey key, byte[] buffer, out ReadOnlyMemory<byte> record) => TryRead(key, out record);
 
-    /// <summary>Reads many, pipelined; results[i] is empty where keys[i] is absent.</summary>
+    /// <summary>Reads many records with pipelined I/O. The result for a record that does not exist is empty.</summary>
     void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
     {
         for (int i = 0; i < keys.Length; i++)
@@ -34,80 +40,102 @@ internal interface IRecordReads
     }
 
     /// <summary>
-    /// For a reader of many records in the order of their places (<see cref="IRecordStore.PlaceOf"/>). The record may lie in
-    /// <paramref name="window"/>, until the next call. It is also found if it has left that place. Empty: it is absent.
+    /// Reads one record for a reader that goes through many in the order of <see cref="IRecordStore.PlaceOf"/>. The
+    /// record is also found if it has moved from that place.
     /// </summary>
+    /// <returns>The record, or empty if it does not exist. It may lie in <paramref name="window"/>, and is then valid
+    /// until the next call.</returns>
     ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window) =>
         TryRead(key, out ReadOnlyMemory<byte> record) ? record : default;
 }
 
 /// <summary>
-/// The append-only store of records by revision: FASTER in production (Storage/), a dictionary in the simulator. What
-/// survives a crash is the newest checkpoint. Each record is written once.
-/// One writer (the applier); readers from any thread. A record carries a checksum seeded with its key and is verified
-/// at every read:
-/// damage is repaired, and never served. Disposed after the applier has ended; readers may be under way, and one that
-/// comes later meets a closed store.
+/// The append-only store of records, each of which is one version of a key, stored under its revision. In production it
+/// is FASTER (see the folder Storage), and in the simulator a dictionary.
 /// </summary>
+/// <remarks>
+/// <list type="bullet">
+/// <item>Each record is written once, by the applier. Any thread may read.</item>
+/// <item>Only the newest checkpoint survives a crash.</item>
+/// <item>Each record has a checksum that is seeded with its position, and every read verifies it. Damage is repaired,
+/// and never served.</item>
+/// <item>The store is disposed of after the applier has ended. Reads may still be under way then, and later ones find
+/// it closed.</item>
+/// </list>
+/// </remarks>
 internal interface IRecordStore : IRecordReads, IDisposable
 {
-    /// <summary>What it has repaired, and what it cannot (S9).</summary>
+    /// <summary>The damage that the store has repaired, and the damage that it cannot repair (rule S9).</summary>
     DamageReport Damage => DamageReport.None;
 
     /// <summary>Appends a record. Reads see it at once. The writer publishes the revision afterwards.</summary>
     void Append(RecordKey key, ReadOnlySpan<byte> record);
 
     /// <summary>
-    /// Takes the space for records of so many bytes together, what the store puts around each included, none of which
-    /// is larger than <paramref name="largest"/>, so that none of their appends finds the disk full (S6). The writer's
-    /// thread. False: there is none, for the reason given, and nothing may be appended. Always true where nothing is on
-    /// a disk, as by default.
+    /// Reserves disk space, so that the next appends cannot find the disk full (rule S6). The writer's thread calls it.
+    /// A store in memory always has space, which is the default.
     /// </summary>
+    /// <param name="bytes">The total size of the records, including what the store adds to each.</param>
+    /// <param name="largest">The size of the largest record.</param>
+    /// <param name="obstacle">The reason why there is no space, or null.</param>
+    /// <returns>False if there is no space, and then nothing may be appended.</returns>
     bool TryReserve(long bytes, long largest, out string? obstacle)
     {
         obstacle = null;
         return true;
     }
 
-    /// <summary>Where a record lies now; never negative. Reading is fastest in the order of these places.</summary>
+    /// <summary>
+    /// Returns where a record lies in the store now, which is never negative. Reading is fastest in the order of these
+    /// places.
+    /// </summary>
     long PlaceOf(RecordKey key) => key.Main;
 
-    /// <summary>Bytes held (memory and disk together) for status.</summary>
+    /// <summary>The bytes that the store holds in memory and on disk together, for the status.</summary>
     long SizeBytes { get; }
 
-    /// <summary>What it adds to each record, on average.</summary>
+    /// <summary>The average number of bytes that the store adds to each record.</summary>
     int RecordOverheadBytes => 0;
 
     /// <summary>
-    /// Begins a checkpoint of everything appended so far, and of nothing appended afterwards. The applier's thread;
-    /// returns at once, and the checkpoint before stays usable until this one is durable.
-    /// False: one is under way, or this store keeps none, as by default. <paramref name="state"/> is called once, on the
-    /// thread that writes the checkpoint: to write the state down takes a time that grows with it.
-    /// <paramref name="completed"/> is called once, from any thread: null when it is durable. It must only signal.
+    /// Starts a checkpoint of exactly the records appended so far, and returns at once. The applier's thread calls it.
+    /// The previous checkpoint stays usable until this one is durable.
     /// </summary>
+    /// <param name="state">Encodes the rest of the state. It is called once, on the checkpoint's thread, because its
+    /// time grows with the state.</param>
+    /// <param name="completed">Is called once, from any thread, with null when the checkpoint is durable, or else with
+    /// the error. It must only signal.</param>
+    /// <returns>False if a checkpoint is already under way, or if this store takes none, which is the
+    /// default.</returns>
     bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed) => false;
 
     /// <summary>
-    /// Gives space back where there is much to give: what the owner does not need. From the first call on it also stores
-    /// repaired records. The writer's thread; returns at once, the work is done by threads of the store. Call it often.
+    /// Reclaims the space of records that the owner no longer needs, if there is much of it. From the first call on,
+    /// the store also saves repaired records. The store's own threads do the work, so it returns at once. The writer's
+    /// thread should call it often.
     /// </summary>
     void Maintain(IRecordOwner owner) { }
 
     /// <summary>
-    /// Begins or continues to remove from the files all that a compaction at this revision has dropped (S11). It returns at
-    /// once, and is true when that is done. A store in memory has no files, so it is done at once.
+    /// Starts or continues to remove from the files all that a compaction at this revision has dropped (rule S11). It
+    /// returns at once, with true when the erase is finished. A store in memory has no files, so it is always finished.
     /// </summary>
     bool TryErase(long revision) => true;
 
-    /// <summary>Lets a thread of the store write those files again that another program has deleted. Call it every second or so.</summary>
+    /// <summary>
+    /// Has a thread of the store rewrite files that another program has deleted. Call it about once a second.
+    /// </summary>
     void CheckFiles() { }
 
-    /// <summary>A checkpoint would give space back or keep a repair, although nothing was appended since the last one.</summary>
+    /// <summary>
+    /// True if a checkpoint would free space or make a repair durable, even though nothing was appended since the last
+    /// one.
+    /// </summary>
     bool WantsCheckpoint => false;
 
     /// <summary>
-    /// Disposes of it. False: one of its threads did not end in time and may still write in its directory. That
-    /// directory must not be opened then.
+    /// Disposes of the store. Returns false if one of its threads has not ended in time and may still write to the
+    /// directory, which must then not be opened again.
     /// </summary>
     bool Close()
     {
@@ -115,6 +143,9 @@ internal interface IRecordStore : IRecordReads, IDisposable
         return true;
     }
 
-    /// <summary>Removes a record that compaction made unreachable. By default it stays until its space is given back.</summary>
+    /// <summary>
+    /// Removes a record that compaction has made unreachable. By default it does nothing, and the record stays until
+    /// its space is reclaimed.
+    /// </summary>
     void Remove(RecordKey key) { }
 }

@@ -3,8 +3,8 @@ using System.IO.Hashing;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// Only for look-ups: nothing is ever enumerated in its order (T4). Each process has its own seed, so no caller can
-/// choose keys that collide.
+/// Hashes and compares keys for hash tables. Each process has its own seed, so that no caller can choose keys that
+/// collide. Such a table must therefore never be enumerated, because its order differs between replicas (rule T4).
 /// </summary>
 internal sealed class KeyEquality
     : IEqualityComparer<ReadOnlyMemory<byte>>,

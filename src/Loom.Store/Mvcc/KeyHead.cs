@@ -1,15 +1,15 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// What the index knows of a version of a key. Of the newest version it knows everything; of an older one what is said
-/// below.
+/// What the index knows of one version of a key, without reading its record. It knows all fields of the newest version,
+/// but not always those of an older one.
 /// </summary>
-/// <param name="At">Where its record is; of a deleted key, the tombstone's.</param>
-/// <param name="IsDeleted">The version is a tombstone.</param>
-/// <param name="Create">Create revision; 0 when deleted, or when the index does not know it: the key was deleted after
-/// this version. Then only the record tells.</param>
-/// <param name="Version">Version; 0 as with <paramref name="Create"/>.</param>
-/// <param name="Mark">What it adds to the content (<see cref="StateContent"/>), and the record's size. Empty for a
+/// <param name="At">The position of the version's record, which for a deleted key is the tombstone.</param>
+/// <param name="IsDeleted">True if the version is a tombstone.</param>
+/// <param name="Create">The create revision. It is 0 for a tombstone. It is also 0 if the key was deleted after this
+/// version, and then only the record has it.</param>
+/// <param name="Version">The version number, or 0 in the same cases as <paramref name="Create"/>.</param>
+/// <param name="Mark">The record's hash and size, which it adds to the <see cref="StateContent"/>. It is empty for a
 /// version that is no longer the newest.</param>
 internal readonly record struct KeyHead(
     RecordKey At,
@@ -19,7 +19,7 @@ internal readonly record struct KeyHead(
     RecordMark Mark = default
 )
 {
-    /// <summary>The index knows the create revision and the version.</summary>
+    /// <summary>True if the index knows the create revision and the version number.</summary>
     public bool IsKnown => Version > 0;
 }
 
@@ -30,8 +30,8 @@ internal readonly record struct KeyVersion(RecordKey At, bool IsDeleted, long Cr
 internal interface IKeyVisitor
 {
     /// <summary>
-    /// One key that is live at the revision asked for, and what the index knows of its version then. False ends the
-    /// walk.
+    /// Receives one key that is live at the revision of the walk, with what the index knows of its version then. Return
+    /// false to end the walk.
     /// </summary>
     bool Visit(ReadOnlySpan<byte> key, in KeyHead head);
 }
@@ -39,6 +39,9 @@ internal interface IKeyVisitor
 /// <summary>Receives versions in key order, each key's oldest first; the span is valid during the call only.</summary>
 internal interface IVersionVisitor
 {
-    /// <summary>One version; <paramref name="isNewest"/>: the walk has no later one of its key. False ends the walk.</summary>
+    /// <summary>
+    /// Receives one version. <paramref name="isNewest"/> is true if the walk has no later version of this key. Return
+    /// false to end the walk.
+    /// </summary>
     bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest);
 }

@@ -2,18 +2,21 @@ using System.Runtime.InteropServices;
 
 namespace Loom.Store.Mvcc;
 
-/// <summary>
-/// The older changes of each key. Up to <see cref="PageLength"/> of them stand in one block, which is doubled when it
-/// is full. A longer history (a counter that every request writes, not compacted for an hour) is a table of pages, so
-/// that neither the next change nor a step of compaction ever copies millions:
+/// <summary>Stores the older changes of each key, in blocks of a slab.</summary>
+/// <remarks>
+/// <para>Up to <see cref="PageLength"/> changes lie in one block, which is doubled when it is full. A longer history,
+/// such as that of a counter that every request has written for an hour, is a table of pages. So neither the next
+/// change nor a step of compaction ever copies millions. The table is a block of the same slab, read as ints, and it
+/// doubles while the pages never do:</para>
 /// <code>
-///   table: first position in page 0 | page 0 | page 1 | …      a block of the same slab, read as ints; it is doubled when it is full, pages never are
+///   first position in page 0 | page 0 | page 1 | …
 /// </code>
-/// The writer adds behind the count that readers were given; everything else that a reader may see never changes.
-/// </summary>
+/// <para>The writer appends only beyond the count that readers were given. All that a reader can see never
+/// changes.</para>
+/// </remarks>
 internal sealed class KeyHistories
 {
-    /// <summary>Changes in one page.</summary>
+    /// <summary>The number of changes in one page.</summary>
     public const int PageLength = 1024;
 
     private const int IntsPerChange = 3;
@@ -22,7 +25,7 @@ internal sealed class KeyHistories
 
     public long Bytes => slab.Bytes;
 
-    /// <summary>Asks the processor for the place of the next change.</summary>
+    /// <summary>Prefetches the memory to which the next change of a history will be written.</summary>
     public void Expect(int history, int count)
     {
         if (count is > 0 and < PageLength)
@@ -43,8 +46,8 @@ internal sealed class KeyHistories
     }
 
     /// <summary>
-    /// Adds a change and returns the history, which may be another one. What it leaves behind is added to
-    /// <paramref name="retired"/>.
+    /// Appends a change, and returns the number of the history, which may have moved. Blocks that it no longer uses are
+    /// added to <paramref name="retired"/>.
     /// </summary>
     public int Append(int history, int count, KeyChange change, List<RetiredBlock> retired)
     {
@@ -70,7 +73,8 @@ internal sealed class KeyHistories
     }
 
     /// <summary>
-    /// The history without its oldest changes. What it leaves behind is added to <paramref name="retired"/>.
+    /// Drops the oldest changes, and returns the new number of the history. Blocks that it no longer uses are added to
+    /// <paramref name="retired"/>.
     /// </summary>
     public int DropOldest(int history, ref int count, int drop, List<RetiredBlock> retired)
     {
@@ -107,7 +111,7 @@ internal sealed class KeyHistories
         }
     }
 
-    /// <summary>No reader can see it any more.</summary>
+    /// <summary>Frees a retired block for reuse. No reader may be able to see it any more.</summary>
     public void Free(RetiredBlock block) => slab.Free(block.Block, block.Count);
 
     private int AppendToPages(int history, int count, KeyChange change, List<RetiredBlock> retired)
@@ -172,20 +176,20 @@ internal sealed class KeyHistories
         }
     }
 
-    /// <summary>The part of a table that a history of this many changes uses.</summary>
+    /// <summary>Returns the part of a page table that a history of this many changes uses.</summary>
     private Span<int> Table(int history, int count)
     {
         int pages = (Ints(history, 1)[0] + count + PageLength - 1) / PageLength;
         return Ints(history, TableLength(1 + pages))[..(1 + pages)];
     }
 
-    /// <summary>How long a block is that holds a table of so many numbers.</summary>
+    /// <summary>Returns the length, in changes, of a block that holds a table of this many ints.</summary>
     private static int TableLength(int ints) => ChangeSlab.Capacity((ints + IntsPerChange - 1) / IntsPerChange);
 
     private Span<int> Ints(int block, int length) => MemoryMarshal.Cast<KeyChange, int>(slab.Get(block, length));
 }
 
-/// <summary>A block that nothing refers to any more.</summary>
+/// <summary>A block that the index no longer refers to, but that a reader may still be using.</summary>
 internal readonly record struct RetiredBlock(int Block, int Count);
 
 /// <summary>The older changes of a key, oldest first.</summary>
@@ -216,7 +220,7 @@ internal readonly ref struct KeyHistory(
         }
     }
 
-    /// <summary>Copies what follows a position.</summary>
+    /// <summary>Fills <paramref name="target"/> with the changes from a position on.</summary>
     public void CopyTo(int from, Span<KeyChange> target)
     {
         for (int i = 0; i < target.Length; i++)
@@ -225,10 +229,10 @@ internal readonly ref struct KeyHistory(
         }
     }
 
-    /// <summary>Position of the last change with main ≤ revision, or -1.</summary>
+    /// <summary>Returns the position of the last change at or below a revision, or -1 if there is none.</summary>
     public int NewestAtOrBelow(long revision) => FirstAbove(new(revision, int.MaxValue)) - 1;
 
-    /// <summary>Position of the first change above a version, or the length.</summary>
+    /// <summary>Returns the position of the first change after a version, or the length if there is none.</summary>
     public int FirstAbove(RecordKey after)
     {
         int low = 0,

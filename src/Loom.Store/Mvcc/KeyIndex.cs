@@ -3,34 +3,41 @@ using System.Runtime.CompilerServices;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The index: key → its versions. Keys are ordered as unsigned bytes, a prefix before what it begins. One writer, the
-/// applier; readers from any thread, without locks. A reader first takes the published revision R, then asks at a
-/// revision ≤ R: versions above it are there or not, it never sees them.
-/// Published means <see cref="Publish"/> returned; only then may R be raised (R3: otherwise a walk at R misses a key
-/// that was born at R).
+/// The in-memory index from each key to its versions. It says which record a key has at any revision, and keeps the
+/// keys in order: by unsigned bytes, with a prefix before the longer key.
 /// </summary>
 /// <remarks>
-/// Each key has one entry, which changes in place (<see cref="EntrySlab"/>). A hash table finds it
-/// (<see cref="KeyTable"/>). A copy-on-write tree of width 64 keeps the order, and changes only when a key is born or dies.
-/// The writer builds generation g: nodes of older generations are copied, its own change in place.
-/// <see cref="Publish"/> shows g to readers by one write of the root. What g replaced is retired under g and
-/// reused when every reader that could have taken an older root has left (<see cref="KeyIndexReaders"/>).
-/// One key through its life, C = compaction at 6 (T = tombstone, the list is oldest first):
+/// <para>The applier is the only writer, and any thread may read without locks. A reader first takes the published
+/// revision R, and then asks at R or below, so it never sees a newer version. R may be raised only after
+/// <see cref="Publish"/> has returned. Otherwise a walk at R could miss a key that was created at R (rule R3).</para>
+/// <para>Each key has one entry, which changes in place (<see cref="EntrySlab"/>), and a hash table finds it
+/// (<see cref="KeyTable"/>). A copy-on-write tree of width 64 keeps the order, and changes only when a key is created
+/// or deleted.</para>
+/// <para>The writer builds the next <i>generation</i> of that tree. It copies the nodes of older generations, and
+/// changes its own in place. <see cref="Publish"/> shows the generation to readers by one write of the root. What it
+/// has replaced is <i>retired</i>, and is reused once every reader that could have taken an older root has left
+/// (<see cref="KeyIndexReaders"/>).</para>
+/// <para>This is the entry of one key over time. T is a tombstone, and C is a compaction at revision 6:</para>
 /// <code>
-///   put@2          head 2            older []            create 2 version 1
-///   put@4          head 4            older [2]           create 2 version 2
-///   del@6          head 6T           older [2 4]         not live
-///   put@9          head 9            older [2 4 6T]      create 9 version 1
-///   C              head 9            older [6T]          the tombstone at 6 itself stays: a watch from 6 delivers it; compaction at 7 drops it
+///   put@2   head 2    older []          create 2, version 1
+///   put@4   head 4    older [2]         create 2, version 2
+///   del@6   head 6T   older [2 4]       not live
+///   put@9   head 9    older [2 4 6T]    create 9, version 1
+///   C       head 9    older [6T]        create 9, version 1
 /// </code>
-/// About 100 bytes per key of 24 bytes: entry 80, table 13, place in a leaf 7, and 12 per older change.
+/// <para>The tombstone at 6 stays, because a watch from 6 must deliver it. A compaction at 7 drops it.</para>
+/// <para>A key of 24 bytes takes about 100 bytes: 80 for the entry, 13 in the table and 7 in a leaf. Each older change
+/// adds 12.</para>
 /// </remarks>
 internal sealed partial class KeyIndex
 {
-    /// <summary>A search in a leaf fetches the entries of so many steps together. A full leaf then takes two waits, and not six.</summary>
+    /// <summary>
+    /// A search in a leaf prefetches the entries of this many steps together. A full leaf then costs two waits for
+    /// memory, and not six.
+    /// </summary>
     private const int StepsAhead = 3;
 
-    /// <summary>A walk fetches the entry that it will reach after so many others.</summary>
+    /// <summary>A walk prefetches the entry that lies this many positions ahead.</summary>
     private const int EntriesAhead = 4;
 
     private readonly EntrySlab entries = new();
@@ -39,18 +46,22 @@ internal sealed partial class KeyIndex
     private readonly KeyIndexReaders readers = new();
     private KeyRoot root = new(new KeyLeaf(0), 1, 0);
 
-    /// <param name="expectedKeys">How many keys will probably come. More cost time only.</param>
+    /// <summary>
+    /// Creates an empty index with room for <paramref name="expectedKeys"/>. More keys only cost time to grow.
+    /// </summary>
     public KeyIndex(long expectedKeys = 0) => table = new(entries, expectedKeys);
 
-    /// <summary>Any thread: keys that are live now.</summary>
+    /// <summary>The number of keys that are live now. Any thread may read it.</summary>
     public long LiveKeys => Volatile.Read(ref root).Live;
 
-    /// <summary>Bytes of the slabs, free blocks included; the nodes and the table are not.</summary>
+    /// <summary>
+    /// The bytes of the slabs, including their free blocks. The tree's nodes and the hash table are not counted.
+    /// </summary>
     public long SlabBytes => entries.Bytes + histories.Bytes;
 
     /// <summary>
-    /// Any thread: the record of the version that is live at a revision (newest ≤ <paramref name="revision"/>; false
-    /// when none or a tombstone).
+    /// Finds the record of a key's newest version at or below <paramref name="revision"/>. Returns false if there is
+    /// none, or if it is a tombstone. Any thread may call it.
     /// </summary>
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out RecordKey at)
     {
@@ -59,9 +70,7 @@ internal sealed partial class KeyIndex
         return found;
     }
 
-    /// <summary>
-    /// Any thread: as <see cref="TryFind"/>, with what the index knows of that version beside its place.
-    /// </summary>
+    /// <summary>Does the same as <see cref="TryFind"/>, but returns all that the index knows of the version.</summary>
     public bool TryFindHead(ReadOnlySpan<byte> key, long revision, out KeyHead head)
     {
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
@@ -77,11 +86,14 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Any thread: the live keys in [start, end) at a revision, in order or last first; an empty <paramref name="end"/> = no upper
-    /// bound. The writer uses it with long.MaxValue and sees unpublished versions.
-    /// A visitor must not wait or read from a disk: what the writer frees is not reused meanwhile. Collect a page of
-    /// keys, then read their records.
+    /// Walks the keys in [start, end) that are live at a revision, ascending or descending. An empty
+    /// <paramref name="end"/> means no upper bound. Any thread may call it, but only the writer may pass long.MaxValue,
+    /// which also shows unpublished versions.
     /// </summary>
+    /// <remarks>
+    /// The visitor must not wait or read from a disk, because the index reuses no memory during a walk. Collect a page
+    /// of keys, and then read their records.
+    /// </remarks>
     public void Visit<TVisitor>(
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
@@ -114,8 +126,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Any thread: how many keys in [start, end) are live at a revision. At the newest revision it costs O(log n). At an
-    /// older one, it also walks the leaves in which a key was created or deleted since.
+    /// Returns how many keys in [start, end) are live at a revision. At the newest revision that costs O(log n). At an
+    /// older one, it also walks the leaves in which a key was created or deleted since. Any thread may call it.
     /// </summary>
     public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {
@@ -141,7 +153,9 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <summary>The newest change at or below a revision, if it is no tombstone.</summary>
+    /// <summary>
+    /// Finds an entry's newest change at or below a revision. Returns false if there is none, or if it is a tombstone.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryLiveAt(int entry, long revision, out KeyHead head)
     {
@@ -156,9 +170,9 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// An older version's numbers follow from the newest one's where both belong to one life of the key: each change
-    /// between them is a put, and adds one to the version.
-    /// So a reader whose key was overwritten since its revision still needs no record.
+    /// Finds the version at a revision among a key's older changes. If the key was not deleted since, the numbers
+    /// follow from those of the newest version, because each change in between is a put that adds one. So a reader
+    /// whose key was overwritten since its revision still needs no record for them.
     /// </summary>
     private bool TryOlderAt(in KeyState state, long revision, out KeyHead head)
     {
@@ -181,7 +195,9 @@ internal sealed partial class KeyIndex
         return true;
     }
 
-    /// <summary>The child in which a key belongs: the last whose first key is ≤ it, else the first.</summary>
+    /// <summary>
+    /// Returns the child in which a key belongs: the last one whose first key is not above it, or else the first child.
+    /// </summary>
     private int ChildOf(KeyBranch branch, ReadOnlySpan<byte> key)
     {
         if (branch.Count < 2)
@@ -219,7 +235,9 @@ internal sealed partial class KeyIndex
         return low - 1;
     }
 
-    /// <summary>Position of a key in a leaf, or where it would be inserted.</summary>
+    /// <summary>
+    /// Returns whether a leaf has a key, and gives its position or the position at which it would be inserted.
+    /// </summary>
     private bool Locate(KeyLeaf leaf, ReadOnlySpan<byte> key, out int position)
     {
         int low = 0,
@@ -253,7 +271,9 @@ internal sealed partial class KeyIndex
         return false;
     }
 
-    /// <summary>Asks the processor for all entries that the next steps of a binary search may look at, so that their cache misses overlap.</summary>
+    /// <summary>
+    /// Prefetches all entries that the next steps of a binary search may look at, so that their cache misses overlap.
+    /// </summary>
     private void ExpectSearch(KeyLeaf leaf, int low, int high, int steps)
     {
         for (; steps > 0 && low < high; steps--)
@@ -276,8 +296,8 @@ internal sealed partial class KeyIndex
     private ReadOnlySpan<byte> KeyOf(KeyLeaf leaf, int position) => entries.KeyOf(leaf.Entries[position]);
 
     /// <summary>
-    /// Walks [start, end) below a node in order; an empty start or end is no bound. False: the visitor or the end
-    /// stopped it.
+    /// Walks [start, end) below a node in ascending order. An empty start or end means no bound. Returns false if the
+    /// visitor or the end has stopped the walk.
     /// </summary>
     private bool Visit<TVisitor>(
         KeyNode node,
@@ -330,7 +350,9 @@ internal sealed partial class KeyIndex
         return true;
     }
 
-    /// <summary>Walks [start, end) below a node, last key first. It returns false if the visitor or the start stopped it.</summary>
+    /// <summary>
+    /// Walks [start, end) below a node, last key first. It returns false if the visitor or the start stopped it.
+    /// </summary>
     private bool VisitDescending<TVisitor>(
         KeyNode node,
         ReadOnlySpan<byte> start,
@@ -383,8 +405,9 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Live keys in [start, end) by the sums in the nodes. Only the two edges of the range are walked, and the leaves whose
-    /// sums are newer than the revision. That must be no newer than the root, because entries change in place.
+    /// Counts the live keys in [start, end) from the counts in the nodes. It walks only the two edges of the range, and
+    /// the leaves whose counts are newer than the revision. The revision must not be newer than the root, because
+    /// entries change in place.
     /// </summary>
     private long Count(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {

@@ -1,25 +1,26 @@
 namespace Loom.Store.Mvcc;
 
-// Compaction: histories are trimmed to what etcd keeps, dead keys leave the tree.
+// This part compacts the index. It trims each history to what etcd keeps, and removes dead keys from the tree.
 internal sealed partial class KeyIndex
 {
-    // Below this many together, neighbours are merged. Far under the width, so that the next insert does not split them
-    // again.
+    // Two neighbours are merged if they have no more than this together. That is far below the width, so that the next
+    // insert does not split them again.
     private const int MergeBelow = KeyNode.Width / 2;
 
-    // Each entry that has older changes or a tombstone, once. Compaction goes round it.
+    // Each entry that has older changes or a tombstone is in this queue once. Compaction goes round it.
     private readonly Queue<int> withHistory = new();
     private int leftInRound;
 
-    /// <summary>
-    /// Writer: one step of compaction at <paramref name="revision"/>: per key keeps every version above it and the
-    /// newest at or below it, unless that one is a tombstone strictly below it (a tombstone exactly at the revision
-    /// stays: a watch from there must deliver that delete). Looks at up to about <paramref name="budget"/> keys and
-    /// versions, adds the records that nothing needs any more to <paramref name="removed"/>, and publishes.
-    /// True: the round over all keys has ended, and the next step begins another.
-    /// Readers that ask below the revision are turned away by the caller; readers at or above it keep their responses
-    /// while this runs.
-    /// </summary>
+    /// <summary>Does one step of a compaction, and publishes the result. Only the writer calls it.</summary>
+    /// <remarks>
+    /// Each key keeps every version above the revision, and the newest one at or below it, unless that is a tombstone
+    /// strictly below. A tombstone exactly at the revision stays, because a watch from there must deliver that delete.
+    /// Reads at or above the revision are not affected, and the caller must refuse those below it.
+    /// </remarks>
+    /// <param name="revision">The compacted revision.</param>
+    /// <param name="budget">Roughly the max number of keys and versions to look at.</param>
+    /// <param name="removed">Receives the records that are no longer needed.</param>
+    /// <returns>True if the round over all keys has ended, so that the next step starts another.</returns>
     public bool Compact(long revision, int budget, List<RecordKey> removed)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(budget, 1);
@@ -43,7 +44,9 @@ internal sealed partial class KeyIndex
         return leftInRound == 0;
     }
 
-    /// <summary>Drops the changes of a key that a compaction makes unreachable; drops the key when none is left.</summary>
+    /// <summary>
+    /// Drops the changes of a key that a compaction makes unreachable; drops the key when none is left.
+    /// </summary>
     private Trimmed Trim(int entry, long revision, int budget, List<RecordKey> removed, ref int work)
     {
         work++;
@@ -94,7 +97,9 @@ internal sealed partial class KeyIndex
         return last ? Trimmed.Wholly : Trimmed.Partly;
     }
 
-    /// <summary>Removes a dead key. In the tree, empties and small neighbours are joined on the way up.</summary>
+    /// <summary>
+    /// Removes a dead key. On the way up the tree, it removes empty nodes and merges small neighbours.
+    /// </summary>
     private void Remove(int entry)
     {
         retiredEntries.Enqueue((building, entry));
@@ -169,7 +174,9 @@ internal sealed partial class KeyIndex
 
     private enum Trimmed
     {
-        /// <summary>The key holds far more than the budget, and there is more to drop.</summary>
+        /// <summary>
+        /// The key has far more versions to drop than the budget allows, so some are left for the next step.
+        /// </summary>
         Partly,
         Wholly,
         Gone,

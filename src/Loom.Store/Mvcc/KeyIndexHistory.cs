@@ -1,15 +1,20 @@
 namespace Loom.Store.Mvcc;
 
-// The walk over versions: what a snapshot holds (S2), and what the record store may give up.
+// This part walks the versions. That shows what a snapshot must hold (rule S2), and what the record store may discard.
 internal sealed partial class KeyIndex
 {
     /// <summary>
-    /// Any thread: what a state compacted at <paramref name="compacted"/> holds at <paramref name="revision"/> (S2),
-    /// whatever was trimmed so far: every version above the compacted revision and per key the newest at or below it,
-    /// unless that one is a tombstone strictly below. Begins behind version <paramref name="after"/> of the key
-    /// <paramref name="start"/>. The caller keeps compaction from trimming beyond <paramref name="compacted"/>; a
-    /// visitor must not wait or read from a disk. An import may go on in the revision: <paramref name="lastSub"/> ends it.
+    /// Walks the versions that a state holds, however far it has been trimmed: every version above the compacted
+    /// revision, and each key's newest one at or below it, unless that is a tombstone strictly below (rule S2). Any
+    /// thread may call it.
     /// </summary>
+    /// <param name="start">The key at which the walk starts.</param>
+    /// <param name="after">The version of that key after which the walk starts.</param>
+    /// <param name="compacted">The compacted revision. The caller must keep compaction from trimming beyond it.</param>
+    /// <param name="revision">The newest revision to include.</param>
+    /// <param name="visitor">Receives the versions. It must not wait or read from a disk.</param>
+    /// <param name="lastSub">The last sub-revision of the newest revision to include, because an import may still add
+    /// to that revision.</param>
     public void VisitVersions<TVisitor>(
         ReadOnlySpan<byte> start,
         RecordKey after,
@@ -37,7 +42,7 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <summary>Any thread: whether the index holds this version of the key.</summary>
+    /// <summary>Returns whether the index holds this version of a key. Any thread may call it.</summary>
     public bool Contains(ReadOnlySpan<byte> key, RecordKey at)
     {
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
@@ -133,12 +138,12 @@ internal sealed partial class KeyIndex
         return !headCounts || visitor.Visit(key, state.Head.At, isNewest: true);
     }
 
-    // Callers make sure that it is the newest at or below, where it is at or below at all.
+    // The caller ensures that a change at or below the compacted revision is the key's newest one there.
     private static bool IsDeadBase(KeyChange change, long compacted) => change.IsDeleted && change.Main < compacted;
 
     private readonly record struct StateBounds(long Compacted, RecordKey Last)
     {
-        /// <summary>Of the versions up to here, only each key's newest counts.</summary>
+        /// <summary>The position up to which only the newest version of each key counts.</summary>
         public RecordKey Base => Compacted == Last.Main ? Last : new(Compacted, int.MaxValue);
     }
 }

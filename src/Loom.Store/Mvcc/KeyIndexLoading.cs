@@ -3,16 +3,16 @@ using System.Runtime.InteropServices;
 
 namespace Loom.Store.Mvcc;
 
-// Building an index at once from keys in order, bottom-up: a million keys in a fraction of what inserting them takes.
+// This part builds a whole index bottom-up from sorted keys, in a fraction of the time that inserting them would take.
 internal sealed partial class KeyIndex
 {
     /// <summary>
-    /// Gathers keys in any order. Then each is added in ascending order with all its versions, or dropped, and the index
-    /// is complete. One thread.
+    /// Builds an index on one thread. First <see cref="Find"/> collects the keys in any order. Then each is added with
+    /// all its versions, in ascending order, or dropped. <see cref="Complete"/> returns the index.
     /// </summary>
     internal sealed class Loader
     {
-        // Room in every node, or the first random inserts would split all of them.
+        // Leave room in every node, or the first random inserts would split all of them.
         private const int Fill = KeyNode.Width * 3 / 4;
 
         private readonly KeyIndex index;
@@ -21,20 +21,24 @@ internal sealed partial class KeyIndex
         private readonly List<int> found = [];
         private KeyLeaf leaf;
 
-        /// <param name="expectedKeys">How many keys will probably come. More cost time only.</param>
+        /// <summary>
+        /// Creates a loader with room for <paramref name="expectedKeys"/>. More keys only cost time to grow.
+        /// </summary>
         public Loader(long expectedKeys)
         {
             index = new(expectedKeys);
             leaf = new(index.building);
         }
 
-        /// <summary>The key will be looked for soon.</summary>
+        /// <summary>Prefetches the table's slot for a key that will be looked up soon.</summary>
         public void Expect(ReadOnlySpan<byte> key) => index.table.Expect(KeyEquality.Hash(key));
 
-        /// <summary>The entry will be read soon.</summary>
+        /// <summary>Prefetches an entry that will be read soon.</summary>
         public void Expect(int entry) => index.entries.Expect(entry);
 
-        /// <summary>The entry of a key. A new key is stored where the index will keep it.</summary>
+        /// <summary>
+        /// Returns the entry of a key. A new key gets its entry at once, where the index will keep it.
+        /// </summary>
         public int Find(ReadOnlySpan<byte> key, out bool isNew)
         {
             int entry = index.table.Find(key);
@@ -51,10 +55,12 @@ internal sealed partial class KeyIndex
 
         public ReadOnlySpan<byte> KeyOf(int entry) => index.entries.KeyOf(entry);
 
-        /// <summary>The state of an entry. Until the key is added, it is the caller's.</summary>
+        /// <summary>
+        /// Returns the state of an entry, which the caller may use as scratch space until it adds the key.
+        /// </summary>
         public ref KeyState Draft(int entry) => ref index.entries[entry];
 
-        /// <summary>All entries, by their keys.</summary>
+        /// <summary>Returns all entries, sorted by their keys.</summary>
         public ReadOnlySpan<int> InKeyOrder()
         {
             Span<int> order = CollectionsMarshal.AsSpan(found);
@@ -62,14 +68,16 @@ internal sealed partial class KeyIndex
             return order;
         }
 
-        /// <summary>Gives back a key that is not to be added.</summary>
+        /// <summary>Frees the entry of a key that will not be added.</summary>
         public void Drop(int entry)
         {
             index.table.Remove(entry);
             index.entries.Free(entry);
         }
 
-        /// <summary>A key above every one added before, and its versions, oldest first; at least one.</summary>
+        /// <summary>
+        /// Adds a key with at least one version, oldest first. The key must be above all that were added before.
+        /// </summary>
         public void Add(int entry, ReadOnlySpan<KeyVersion> versions)
         {
             KeyVersion head = versions[^1];
@@ -122,7 +130,7 @@ internal sealed partial class KeyIndex
             }
         }
 
-        /// <summary>The published index; this loader is used up.</summary>
+        /// <summary>Publishes and returns the index. The loader cannot be used afterwards.</summary>
         public KeyIndex Complete()
         {
             if (open.Count == 0)
@@ -160,8 +168,8 @@ internal sealed partial class KeyIndex
         }
 
         /// <summary>
-        /// Sorts by the eight bytes after what all keys have in common, and then each run that those leave equal. To
-        /// compare two keys costs two cache misses, so that is left for the end.
+        /// Sorts the entries by the eight bytes that follow their keys' common prefix, and then sorts each run of ties
+        /// in the same way. Comparing two whole keys costs two cache misses, so that is left for the end.
         /// </summary>
         private void Sort(Span<int> order, Span<ulong> words, int rounds)
         {
@@ -193,7 +201,7 @@ internal sealed partial class KeyIndex
             }
         }
 
-        /// <summary>Hangs a finished node into the open branch above it.</summary>
+        /// <summary>Adds a finished node to the open branch above it.</summary>
         private void Close(KeyNode node, int level)
         {
             if (level == open.Count)

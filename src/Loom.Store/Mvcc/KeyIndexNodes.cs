@@ -3,33 +3,35 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Store.Mvcc;
 
-/// <summary>
-/// A node of the tree. Nodes of the generation under construction belong to the writer and change in place; a published
-/// one never changes while a reader can reach it.
-/// Invariant: a writer's node is reachable only through writer's nodes.
-/// </summary>
+/// <summary>A node of the index's tree.</summary>
+/// <remarks>
+/// Nodes of the generation under construction belong to the writer, and change in place. A published node never changes
+/// while a reader can reach it. Invariant: a node of the writer is reachable only through other nodes of the writer.
+/// </remarks>
 internal abstract class KeyNode(long generation)
 {
-    /// <summary>Entries or children of a full node.</summary>
+    /// <summary>The number of entries or children in a full node.</summary>
     public const int Width = 64;
 
-    /// <summary>The generation that made it.</summary>
+    /// <summary>The generation of the tree that created this node.</summary>
     public long Generation = generation;
 
-    /// <summary>Entries or children in use.</summary>
+    /// <summary>The number of entries or children in use.</summary>
     public int Count;
 
-    /// <summary>Live keys below: lets a count at the newest revision skip whole subtrees.</summary>
+    /// <summary>
+    /// The number of live keys below this node. It lets a count at the newest revision skip whole subtrees.
+    /// </summary>
     public int Live;
 
     /// <summary>
-    /// No key below was created or deleted after this revision, so <see cref="Live"/> is right for all revisions from here
-    /// on. Deleted keys stay in the tree until a compaction, and an index of a busy map has millions of them. With this, a
-    /// walk skips them.
+    /// No key below this node was created or deleted after this revision, so <see cref="Live"/> is right from here on.
+    /// That lets a walk skip deleted keys, which stay in the tree until a compaction. An index of a busy map has
+    /// millions of them.
     /// </summary>
     public long LiveSince;
 
-    /// <summary>Whether it is certain that no key below is live at a revision.</summary>
+    /// <summary>Returns true if it is certain that no key below this node is live at a revision.</summary>
     public bool IsEmptyAt(long revision) => Live == 0 && LiveSince <= revision;
 
     protected void CopyCountsTo(KeyNode copy, long generation)
@@ -41,28 +43,28 @@ internal abstract class KeyNode(long generation)
     }
 }
 
-/// <summary>64 numbers of entries.</summary>
+/// <summary>An inline array of the 64 entry numbers of a node.</summary>
 [InlineArray(KeyNode.Width)]
 internal struct EntryNumbers
 {
     private int first;
 }
 
-/// <summary>64 words.</summary>
+/// <summary>An inline array of the 64 discriminators of a branch.</summary>
 [InlineArray(KeyNode.Width)]
 internal struct Words
 {
     private ulong first;
 }
 
-/// <summary>64 children.</summary>
+/// <summary>An inline array of the 64 children of a branch.</summary>
 [InlineArray(KeyNode.Width)]
 internal struct KeyNodes
 {
     private KeyNode? first;
 }
 
-/// <summary>Entries in key order.</summary>
+/// <summary>A leaf of the tree, which holds the numbers of entries in key order.</summary>
 internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 {
     public EntryNumbers Entries;
@@ -95,7 +97,9 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
         Count--;
     }
 
-    /// <summary>Moves the entries from a position on to the end of another leaf; the sums are the caller's.</summary>
+    /// <summary>
+    /// Moves the entries from a position on to the end of another leaf. The caller must update the counts of live keys.
+    /// </summary>
     public void MoveTo(KeyLeaf other, int from)
     {
         ((ReadOnlySpan<int>)Entries)[from..Count].CopyTo(((Span<int>)other.Entries)[other.Count..]);
@@ -105,13 +109,14 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 }
 
 /// <summary>
-/// Children in key order, each with the entry of its smallest key. Invariant: <c>FirstKeys[i]</c> is exactly the first key below
-/// <c>Children[i]</c>, so no key freed by compaction is ever compared with.
+/// An inner node of the tree. It holds children in key order, each with the entry of its smallest key.
 /// </summary>
 /// <remarks>
-/// Which child a key belongs to is decided by <see cref="Discriminators"/>, the eight bytes (big-endian, filled up with
-/// zeros) that follow what all first keys but the leftmost have in common; the leftmost is never asked. Only where they
-/// are equal the keys themselves are fetched.
+/// <para>Invariant: <c>FirstKeys[i]</c> is exactly the first key below <c>Children[i]</c>, so a search never compares
+/// with a key that compaction has freed.</para>
+/// <para>A search chooses the child by the <see cref="Discriminators"/>, and fetches a whole key only on a tie. A
+/// discriminator is the eight bytes of a first key that follow the common prefix of all first keys, big-endian and
+/// padded with zeros. The leftmost first key is never compared, and does not count for that prefix.</para>
 /// </remarks>
 internal sealed class KeyBranch(long generation) : KeyNode(generation)
 {
@@ -137,7 +142,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
         return word;
     }
 
-    /// <summary>The caller that changed the first keys must call this.</summary>
+    /// <summary>Computes the discriminators again. It must be called after the first keys have changed.</summary>
     public void Discriminate(EntrySlab entries)
     {
         CommonBytes = 0;
@@ -146,7 +151,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
             return;
         }
 
-        // First keys are sorted: what the first and the last of them have in common all have.
+        // The first keys are sorted, so all share the prefix that the lowest and the highest share.
         ReadOnlySpan<byte> low = entries.KeyOf(FirstKeys[1]);
         CommonBytes = low.CommonPrefixLength(entries.KeyOf(FirstKeys[Count - 1]));
         for (int i = 1; i < Count; i++)
@@ -203,9 +208,12 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
     }
 }
 
-/// <summary>What readers walk: a tree whose nodes never change.</summary>
+/// <summary>A published tree, as readers walk it. Its nodes never change.</summary>
 internal sealed record KeyRoot(KeyNode Top, long Generation, long NewestMain)
 {
-    /// <summary>A copy, for a reader that has not announced itself: the top node may be reused meanwhile.</summary>
+    /// <summary>
+    /// The number of live keys. It is a copy, because a reader that has not announced itself may find the top node
+    /// reused.
+    /// </summary>
     public int Live { get; } = Top.Live;
 }

@@ -3,23 +3,26 @@ using System.Runtime.CompilerServices;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// Which generations may still be read. A reader announces a generation no newer than the root that it then takes; the
-/// writer reuses what a generation left behind only when every announced one is at least as new.
+/// Tracks which generations of the index are still being read, so that the writer knows when it may reuse memory
+/// (epoch-based reclamation).
 /// </summary>
 /// <remarks>
-/// Why it is safe: the reader stores its announcement, fences, then reads the root; the writer stores the new root,
-/// fences, then reads the announcements. So either the writer sees the announcement, or the reader sees the new root,
-/// in which nothing that is being freed can be reached. Nor can it through the table or an entry: they changed before.
-/// A reader never waits: when all places are taken it adds a block of them. Their number is bounded by the threads that
-/// read at once.
+/// <para>A reader announces a generation that is no newer than the root that it then takes. The writer reuses what a
+/// generation has retired only when every announced generation is at least as new.</para>
+/// <para>That is safe because of two fences. The reader stores its announcement, fences, and reads the root. The writer
+/// stores the new root, fences, and reads the announcements. So either the writer sees the announcement, or the reader
+/// sees the new root, from which nothing retired can be reached. The hash table and the entries do not lead there
+/// either, because they were changed before.</para>
+/// <para>A reader never waits. If all slots are taken it adds a block of them, so their number is bounded by the
+/// threads that read at once.</para>
 /// </remarks>
 internal sealed class KeyIndexReaders
 {
     private readonly Block first = new();
 
     /// <summary>
-    /// Announces a reader. <paramref name="published"/> must be the generation of a root that was current at some time
-    /// before the call, and the root be read after it.
+    /// Announces a reader, and returns its slot for <see cref="Exit"/>. <paramref name="published"/> must be the
+    /// generation of a root that was current before this call, and the reader must take its root after this call.
     /// </summary>
     public ref long Enter(long published)
     {
@@ -41,7 +44,8 @@ internal sealed class KeyIndexReaders
     public static void Exit(ref long place) => Volatile.Write(ref place, 0);
 
     /// <summary>
-    /// For the writer, after it published <paramref name="published"/>: the newest generation that no reader is behind.
+    /// Returns the oldest generation that a reader may still be using. The writer calls it after it has published the
+    /// generation <paramref name="published"/>.
     /// </summary>
     public long Oldest(long published)
     {
@@ -66,7 +70,7 @@ internal sealed class KeyIndexReaders
     {
         public const int Places = 64;
 
-        // Two cache lines apart: neighbours are fetched in pairs.
+        // Slots are two cache lines apart, because the processor fetches neighbouring lines in pairs.
         public const int Stride = 16;
 
         public readonly long[] Generations = new long[Places * Stride];

@@ -4,12 +4,13 @@ using System.Runtime.InteropServices;
 
 namespace Loom.Store.Mvcc;
 
-// The storage of KeyIndex: few big arrays instead of an object per key, so that a million keys cost the garbage
-// collector nothing.
-// Only the writer allocates and frees, and it frees only what no reader can reach (KeyIndexReaders). Chunk tables only
-// grow. A reader gets them after the number that it looks up (acquire), so that number is inside.
+// KeyIndex stores its keys in a few large arrays (slabs) and not in an object for each key, so that a million keys cost
+// the garbage collector nothing.
+// Only the writer allocates and frees, and it frees only what no reader can reach (see KeyIndexReaders). The tables of
+// chunks only grow. A reader loads a table after the number that it looks up (acquire), so that number is always inside
+// it.
 
-/// <summary>A change of a key: where its record is, and whether it deleted the key. 12 bytes.</summary>
+/// <summary>One change of a key in 12 bytes: the position of its record, and whether it deleted the key.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal readonly struct KeyChange(RecordKey at, bool isDeleted)
 {
@@ -24,8 +25,8 @@ internal readonly struct KeyChange(RecordKey at, bool isDeleted)
 }
 
 /// <summary>
-/// The versions of a key: its newest change, and the older ones as the first <see cref="OlderCount"/> elements of a
-/// history of <see cref="KeyHistories"/>, oldest first. 48 bytes.
+/// The versions of a key, in 48 bytes. It holds the newest change, and refers to the older ones: the first
+/// <see cref="OlderCount"/> elements of a history in <see cref="KeyHistories"/>, oldest first.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal struct KeyState
@@ -37,23 +38,24 @@ internal struct KeyState
     public int OlderCount;
     public RecordMark Mark;
 
-    /// <summary>Compaction may find something to drop here.</summary>
+    /// <summary>True if a compaction may find something to drop for this key.</summary>
     public readonly bool HasHistory => OlderCount > 0 || Head.IsDeleted;
 
     public readonly KeyHead Newest => new(Head.At, Head.IsDeleted, Create, Version, Mark);
 }
 
 /// <summary>
-/// The entry of each key: its state, and behind that the key itself, so that both arrive from memory together. An entry
-/// keeps its number while its key is in the index, and its state changes in place.
+/// Stores the entry of each key: its state, directly followed by the key's bytes, so that both arrive from memory
+/// together. An entry keeps its number while its key is in the index, and its state changes in place.
 /// </summary>
 /// <remarks>
-/// A number is chunk (17 bits) and offset in words of eight bytes (15). So all entries together take 32 GiB at most.
-/// Blocks are rounded to few sizes and reused for the same size; what exceeds a chunk gets its own.
+/// A number consists of the chunk (17 bits) and the offset in words of eight bytes (15 bits). So all entries together
+/// take 32 GiB at most. Blocks are rounded up to a few sizes, and reused for the same size. An entry that is larger
+/// than a chunk gets its own.
 /// </remarks>
 internal sealed class EntrySlab
 {
-    /// <summary>The number of no entry.</summary>
+    /// <summary>The number that stands for no entry.</summary>
     public const int None = -1;
 
     private const int OffsetBits = 15;
@@ -71,13 +73,18 @@ internal sealed class EntrySlab
 
     public long Bytes { get; private set; }
 
-    /// <summary>The writer's view of a state. Where readers can reach the entry, only <see cref="Write"/> changes it.</summary>
+    /// <summary>
+    /// The state of an entry, for the writer. Once readers can reach the entry, only <see cref="Write"/> may change it.
+    /// </summary>
     public ref KeyState this[int entry] => ref HeaderOf(entry).State;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> KeyOf(int entry) => BytesBehind(ref HeaderOf(entry));
 
-    /// <summary>Any thread: a copy of the state, never a mixture of two (a sequence lock).</summary>
+    /// <summary>
+    /// Copies the state of an entry, from any thread. A sequence lock ensures that the copy is never a mixture of two
+    /// states.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Read(int entry, out KeyState state)
     {
@@ -88,7 +95,10 @@ internal sealed class EntrySlab
         }
     }
 
-    /// <summary>The writer: replaces the state. The sequence is odd meanwhile.</summary>
+    /// <summary>
+    /// Replaces the state of an entry. The sequence number is odd meanwhile, which makes readers retry. Only the writer
+    /// calls it.
+    /// </summary>
     public void Write(int entry, in KeyState state)
     {
         ref Header header = ref HeaderOf(entry);
@@ -98,7 +108,7 @@ internal sealed class EntrySlab
         Volatile.Write(ref header.Sequence, header.Sequence + 1);
     }
 
-    /// <summary>Asks the processor for an entry and the beginning of its key.</summary>
+    /// <summary>Prefetches an entry and the start of its key.</summary>
     public void Expect(int entry)
     {
         ref byte start = ref Unsafe.As<Header, byte>(ref HeaderOf(entry));
@@ -147,7 +157,10 @@ internal sealed class EntrySlab
         return (sequence & 1) == 0 && Volatile.Read(ref header.Sequence) == sequence;
     }
 
-    /// <summary>A change takes nanoseconds, unless the system stops the writer in it. Then the writer needs the core.</summary>
+    /// <summary>
+    /// Retries until the writer has finished its change. That takes nanoseconds, unless the system has preempted the
+    /// writer, and then this thread must yield the core to it.
+    /// </summary>
     private static KeyState AwaitWriter(ref Header header)
     {
         SpinWait wait = default;
@@ -193,7 +206,7 @@ internal sealed class EntrySlab
                     : throw new InsufficientMemoryException("The index of keys has reached its limit of 32 GiB.");
             if (chunk == chunks.Length)
             {
-                // A new table, never a change of one that readers hold a reference to beyond its end.
+                // This makes a new table, and leaves the old one unchanged for readers that still hold it.
                 Array.Resize(ref chunks, Math.Max(16, chunks.Length * 2));
             }
         }
@@ -229,8 +242,8 @@ internal sealed class EntrySlab
 }
 
 /// <summary>
-/// Blocks of changes; the capacity of a block follows from the count kept in it: the next power of two. A reference is
-/// chunk (17 bits), offset (14).
+/// Stores blocks of changes. A block's capacity is not stored, because it is the next power of two from its count. The
+/// number of a block consists of the chunk (17 bits) and the offset (14 bits).
 /// </summary>
 internal sealed class ChangeSlab
 {
@@ -267,7 +280,7 @@ internal sealed class ChangeSlab
         }
     }
 
-    /// <summary>A block whose content is undefined.</summary>
+    /// <summary>Allocates a block, whose content is undefined, and returns its number.</summary>
     public int Allocate(int capacity)
     {
         if (capacity > ChunkLength)

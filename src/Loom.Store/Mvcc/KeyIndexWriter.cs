@@ -2,11 +2,12 @@ using System.Diagnostics;
 
 namespace Loom.Store.Mvcc;
 
-// The writer's side: entries change in place. In the tree, one path from the top to a leaf changes bottom-up.
+// This part is the writer's side. Entries change in place. In the tree, one path from the top to a leaf is changed
+// bottom-up.
 internal sealed partial class KeyIndex
 {
-    // 64-wide, at least half full after splits in random order, and two children per branch at the very least: far
-    // beyond any number of keys that fits in memory.
+    // Nodes are 64 wide, and at least half full after random splits. Even with only two children in each branch, this
+    // depth holds far more keys than fit in memory.
     private const int MaxDepth = 32;
 
     private readonly KeyBranch[] pathBranches = new KeyBranch[MaxDepth];
@@ -15,7 +16,7 @@ internal sealed partial class KeyIndex
     private readonly Queue<(long Generation, RetiredBlock Block)> retiredBlocks = new();
     private readonly List<RetiredBlock> left = [];
 
-    // 1.5 MiB and 0.8 MiB at most.
+    // The pools hold at most 1.5 MiB of leaves and 0.8 MiB of branches.
     private readonly KeyNodePool<KeyLeaf> leaves = new(4096);
     private readonly KeyNodePool<KeyBranch> branches = new(512);
 
@@ -28,7 +29,10 @@ internal sealed partial class KeyIndex
     private int pathPosition;
     private int lastFound = EntrySlab.None;
 
-    /// <summary>Writer: newest version, unpublished ones included. False: never written, or trimmed away.</summary>
+    /// <summary>
+    /// Finds a key's newest version, which may be unpublished or a tombstone. Returns false if the key was never
+    /// written or has been trimmed away. Only the writer calls it.
+    /// </summary>
     public bool TryGetNewest(ReadOnlySpan<byte> key, out KeyHead head)
     {
         int entry = Find(key);
@@ -37,8 +41,9 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Writer: the keys with these hashes (<see cref="KeyEquality.Hash"/>) will be written soon. Each costs three cache
-    /// misses that depend on each other. So the processor is asked for one level of all keys at a time.
+    /// Prefetches the keys with these hashes (<see cref="KeyEquality.Hash"/>), which the writer is about to write. Each
+    /// key costs three cache misses that depend on each other, so each level is prefetched for all keys before the
+    /// next.
     /// </summary>
     public void Expect(ReadOnlySpan<ulong> hashes)
     {
@@ -64,8 +69,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Writer: adds a version. <paramref name="at"/> is greater than every one added before. <paramref name="mark"/>
-    /// comes back in <see cref="KeyHead.Mark"/>.
+    /// Adds a version of a key. <paramref name="at"/> must be greater than every position added before, and
+    /// <paramref name="mark"/> is later returned in <see cref="KeyHead.Mark"/>. Only the writer calls it.
     /// </summary>
     public void Put(ReadOnlySpan<byte> key, RecordKey at, long create, long version, RecordMark mark = default)
     {
@@ -76,7 +81,10 @@ internal sealed partial class KeyIndex
         Add(key, new(at, isDeleted: false), create, version, mark);
     }
 
-    /// <summary>Writer: as <see cref="Delete"/>, but an import may lack the put before it, which was compacted.</summary>
+    /// <summary>
+    /// Adds a tombstone as <see cref="Delete"/> does, but also for a key that is not live. An import needs that,
+    /// because the put before the tombstone may have been compacted.
+    /// </summary>
     public void AddTombstone(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark) =>
         Add(key, new(at, isDeleted: true), 0, 0, mark);
 
@@ -106,7 +114,7 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <summary>Writer: adds a tombstone. The key is live.</summary>
+    /// <summary>Adds a tombstone for a key, which must be live. Only the writer calls it.</summary>
     public void Delete(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark = default)
     {
         if (!TryGetNewest(key, out KeyHead head) || head.IsDeleted)
@@ -117,7 +125,7 @@ internal sealed partial class KeyIndex
         AddTombstone(key, at, mark);
     }
 
-    /// <summary>Writer: shows everything added so far to readers.</summary>
+    /// <summary>Makes all that was added so far visible to readers. Only the writer calls it.</summary>
     public void Publish()
     {
         if (changed)
@@ -130,7 +138,7 @@ internal sealed partial class KeyIndex
         Reclaim();
     }
 
-    /// <summary>Slots that wait for readers of older generations.</summary>
+    /// <summary>The number of retired entries and blocks that wait for readers of older generations to leave.</summary>
     internal int Retired => retiredEntries.Count + retiredBlocks.Count;
 
     private void Advance(RecordKey at)
@@ -140,20 +148,26 @@ internal sealed partial class KeyIndex
         changed = true;
     }
 
-    /// <summary>A write asks for the newest version first, and then changes the same key.</summary>
+    /// <summary>
+    /// Returns the entry of a key. It caches the last result, because a write first asks for the newest version and
+    /// then changes the same key.
+    /// </summary>
     private int Find(ReadOnlySpan<byte> key) =>
         lastFound != EntrySlab.None && entries.KeyOf(lastFound).SequenceEqual(key)
             ? lastFound
             : lastFound = table.Find(key);
 
-    /// <summary>Remembers the way to a key, or to where it belongs.</summary>
+    /// <summary>Records the path to a key, or to where it would be inserted.</summary>
     private void Descend(ReadOnlySpan<byte> key)
     {
         DescendToLeaf(key);
         Locate(pathLeaf, key, out pathPosition);
     }
 
-    /// <summary>Remembers the way to the leaf of a key. It spares the search in the leaf, which has most of the cache misses.</summary>
+    /// <summary>
+    /// Records the path to the leaf of a key. It skips the search within the leaf, which causes most of the cache
+    /// misses.
+    /// </summary>
     private void DescendToLeaf(ReadOnlySpan<byte> key)
     {
         KeyNode node = top;
@@ -202,7 +216,9 @@ internal sealed partial class KeyIndex
         left.Clear();
     }
 
-    /// <summary>Makes every node of the path the writer's.</summary>
+    /// <summary>
+    /// Copies each node of the path that is not yet of the writer's generation, so that it may be changed.
+    /// </summary>
     private void OwnPath()
     {
         if (pathLeaf.Generation == building)
@@ -234,7 +250,7 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <summary>Inserts a new key at the path, splitting what is full.</summary>
+    /// <summary>Inserts a new key at the recorded path, and splits full nodes.</summary>
     private void InsertIntoLeaf(int entry)
     {
         OwnPath();
@@ -307,7 +323,7 @@ internal sealed partial class KeyIndex
         InsertIntoBranch(level - 1, branch, FirstKey(other), other);
     }
 
-    // Keys that come in ascending order fill the left node to the brim instead of leaving it half empty for ever.
+    // If keys come in ascending order, keep the left node full. An even split would leave it half empty for ever.
     private static int SplitPoint(int position) => position == KeyNode.Width ? KeyNode.Width : KeyNode.Width / 2;
 
     /// <summary>Keeps the invariant of <see cref="KeyBranch.FirstKeys"/> after a leaf got a new first key.</summary>
@@ -349,8 +365,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Reuses what no reader can reach any more. What readers still hold waits here; they leave within microseconds,
-    /// unless the machine has stopped them.
+    /// Frees for reuse what no reader can reach any more. The rest stays retired until a later call. Readers leave
+    /// within microseconds, unless the system has preempted them.
     /// </summary>
     private void Reclaim()
     {

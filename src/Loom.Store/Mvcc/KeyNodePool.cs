@@ -1,10 +1,11 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// Nodes that the writer has replaced by copies. When no reader can reach one, it takes the next copy.
-/// New nodes would live just long enough for the garbage collector to move them. The writer's.
+/// Recycles the nodes that the writer has replaced by copies. Once no reader can reach such a node, it is used for the
+/// next copy. New nodes would live just long enough for the garbage collector to move them. Only the writer uses the
+/// pool.
 /// </summary>
-/// <param name="limit">With this many nodes here, further ones are left to the garbage collector.</param>
+/// <param name="limit">The max number of nodes in the pool. Further ones are left to the garbage collector.</param>
 internal sealed class KeyNodePool<TNode>(int limit)
     where TNode : KeyNode
 {
@@ -13,7 +14,10 @@ internal sealed class KeyNodePool<TNode>(int limit)
 
     public bool HasRetired => retired.Count > 0;
 
-    /// <summary>Retires a node that <paramref name="building"/> replaces. Returns a node for its copy, or null.</summary>
+    /// <summary>
+    /// Retires a node that the generation <paramref name="building"/> replaces. Returns a free node for its copy, or
+    /// null if there is none.
+    /// </summary>
     public TNode? Exchange(TNode node, long building)
     {
         _ = free.TryPop(out TNode? spare);
@@ -25,7 +29,10 @@ internal sealed class KeyNodePool<TNode>(int limit)
         return spare;
     }
 
-    /// <summary>No reader is behind <paramref name="oldest"/>.</summary>
+    /// <summary>
+    /// Frees the nodes that were retired up to the generation <paramref name="oldest"/>. No reader may be in an older
+    /// one.
+    /// </summary>
     public void Reclaim(long oldest)
     {
         while (retired.TryPeek(out (long Generation, TNode Node) first) && first.Generation <= oldest)

@@ -1,26 +1,27 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// Finds the entry of a key by its hash. One writer; readers from any thread, without locks. It takes 11 to 16 bytes
-/// for each key. Nothing is ever enumerated in its order (T4).
+/// The hash table that finds the entry of a key. It has one writer, and any thread may read without locks. It takes 11
+/// to 16 bytes for each key, and is never enumerated, because its order differs between replicas (rule T4).
 /// </summary>
 /// <remarks>
-/// Open addressing, in parts, so that growing copies only one small part at a time. A reader may stay in the old array of
-/// a part. It then misses only keys that were born after its revision.
+/// It uses open addressing, and is split into parts, so that growing copies only one small part at a time. A reader may
+/// still be in the old array of a part. It then misses only keys that were created after its revision.
 /// </remarks>
 internal sealed class KeyTable
 {
     private const int Parts = 256;
 
-    // A slot has 32 bits of the hash, of which the lowest is set, and below them the entry. 0: it was never used.
+    // A slot has 32 bits of the hash, whose lowest is always set, and below them the entry. A slot of 0 was never used.
     private const long Removed = 1;
 
     private readonly EntrySlab entries;
     private readonly long[][] parts = new long[Parts][];
     private readonly int[] used = new int[Parts];
 
-    /// <param name="entries">Has the keys.</param>
-    /// <param name="expected">So many keys fit without growing. More cost time only.</param>
+    /// <summary>Creates an empty table.</summary>
+    /// <param name="entries">The slab that holds the keys.</param>
+    /// <param name="expected">The number of keys that fit without growing. More only cost time.</param>
     public KeyTable(EntrySlab entries, long expected)
     {
         this.entries = entries;
@@ -30,7 +31,7 @@ internal sealed class KeyTable
         }
     }
 
-    /// <summary>The entry of a key, or <see cref="EntrySlab.None"/>.</summary>
+    /// <summary>Returns the entry of a key, or <see cref="EntrySlab.None"/>.</summary>
     public int Find(ReadOnlySpan<byte> key)
     {
         ulong hash = KeyEquality.Hash(key);
@@ -50,14 +51,17 @@ internal sealed class KeyTable
         }
     }
 
-    /// <summary>The writer: asks the processor for the slot of a hash.</summary>
+    /// <summary>Prefetches the slot of a hash. Only the writer calls it.</summary>
     public void Expect(ulong hash)
     {
         long[] slots = parts[PartOf(hash)];
         Prefetch.Line(in slots[Home(TagOf(hash), slots)]);
     }
 
-    /// <summary>The writer: the entry that a key with this hash nearly always has. It reads no entry.</summary>
+    /// <summary>
+    /// Returns the entry that most likely belongs to a hash, without reading any entry to make sure. Only the writer
+    /// calls it.
+    /// </summary>
     public int Guess(ulong hash)
     {
         long[] slots = parts[PartOf(hash)];
@@ -70,7 +74,7 @@ internal sealed class KeyTable
         return slots[at] == 0 ? EntrySlab.None : (int)slots[at];
     }
 
-    /// <summary>The writer: adds a complete entry whose key is not here.</summary>
+    /// <summary>Adds a fully written entry, whose key must not be in the table. Only the writer calls it.</summary>
     public void Add(int entry)
     {
         ulong hash = KeyEquality.Hash(entries.KeyOf(entry));
@@ -85,7 +89,7 @@ internal sealed class KeyTable
         Volatile.Write(ref slot, SlotOf(hash, entry));
     }
 
-    /// <summary>The writer: removes an entry that is here.</summary>
+    /// <summary>Removes an entry, which must be in the table. Only the writer calls it.</summary>
     public void Remove(int entry)
     {
         ulong hash = KeyEquality.Hash(entries.KeyOf(entry));
@@ -99,7 +103,7 @@ internal sealed class KeyTable
         Volatile.Write(ref slots[at], Removed);
     }
 
-    /// <summary>Copies the entries of a part into an array that they fill by half.</summary>
+    /// <summary>Copies the entries of a part into a new array, which they fill by half.</summary>
     private void Rebuild(int part)
     {
         long[] old = parts[part];

@@ -1,7 +1,8 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// What a machine holds before it is opened (its cluster is still forming): nothing, and nothing may be appended.
+/// The record store of a machine that is not open yet, because its cluster is still forming. It is empty, and refuses
+/// appends.
 /// </summary>
 internal sealed class NoRecords : IRecordStore
 {

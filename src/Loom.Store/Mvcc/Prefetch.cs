@@ -6,7 +6,10 @@ namespace Loom.Store.Mvcc;
 /// <summary>Asks the processor for memory that will be read soon, so that several cache misses overlap.</summary>
 internal static class Prefetch
 {
-    /// <summary>The 64 bytes around a place. Only a hint: it does no harm if the collector moves the object.</summary>
+    /// <summary>
+    /// Prefetches the cache line of 64 bytes that holds a variable. It is only a hint, so it does no harm if the
+    /// garbage collector moves the object.
+    /// </summary>
     public static unsafe void Line<T>(in T place)
     {
         if (Sse.IsSupported)

@@ -2,12 +2,12 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Mvcc;
 
-/// <summary>
-/// The published state at one revision, for readers on any thread. It costs nothing to make and holds nothing open, so
-/// compaction may overtake it. So the reader asks afterwards whether the compacted revision has passed the revision
-/// that was read. If it has, the reader discards the response (Reads/LocalReads does). Compaction publishes its revision
-/// before it trims, so a trimmed result is always noticed.
-/// </summary>
+/// <summary>The published state at one revision, for readers on any thread.</summary>
+/// <remarks>
+/// A view costs nothing to create and holds nothing open, so compaction may overtake it. The reader must therefore
+/// check afterwards whether the compacted revision has passed the revision that it read, and if so discard its result,
+/// as <c>LocalReads</c> does. Compaction publishes its revision before it trims, so a trimmed result is always noticed.
+/// </remarks>
 internal readonly struct ReadView(
     KeyIndex index,
     IRecordReads records,
@@ -20,7 +20,7 @@ internal readonly struct ReadView(
 
     public long CompactRevision => compactRevision;
 
-    /// <summary>The same state at an older revision.</summary>
+    /// <summary>Returns a view of the same state at an older revision.</summary>
     public ReadView At(long older) => new(index, records, Math.Min(older, revision), compactRevision);
 
     public bool TryGetHead(ReadOnlyMemory<byte> key, out KeyHead head)
@@ -40,7 +40,7 @@ internal readonly struct ReadView(
         return true;
     }
 
-    /// <summary>The same state for one response that has a bound.</summary>
+    /// <summary>Returns the same view with a limit on the memory of one response.</summary>
     public ReadView Within(ResponseBound? response) => new(index, records, revision, compactRevision, response);
 
     public void Visit<TVisitor>(KeyRange range, long at, ref TVisitor visitor, bool isDescending = false)
@@ -77,8 +77,8 @@ internal readonly struct ReadView(
         return pair;
     }
 
-    /// <summary>The value of a key, which may lie in <paramref name="buffer"/>.</summary>
-    /// <returns>Its mod revision; 0: there is no such key.</returns>
+    /// <summary>Finds the value of a key, which may then lie in <paramref name="buffer"/>.</summary>
+    /// <returns>The key's mod revision, or 0 if the key does not exist.</returns>
     public long FindValue(ReadOnlySpan<byte> key, byte[] buffer, out ReadOnlySpan<byte> value)
     {
         bool found = index.TryFind(key, revision, out RecordKey at);
@@ -99,7 +99,9 @@ internal readonly struct ReadView(
         }
     }
 
-    /// <summary>Shared with the applier's walks of history.</summary>
+    /// <summary>
+    /// Walks the live keys of a range in an index. The applier uses it too, for its walks of the history.
+    /// </summary>
     internal static void Visit<TVisitor>(
         KeyIndex index,
         KeyRange range,

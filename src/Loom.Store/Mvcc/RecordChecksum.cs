@@ -3,8 +3,8 @@ using Loom.Platform;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// crc32c of a record, seeded with its key: a record that is found under another key is as wrong as one with a flipped
-/// bit. FASTER itself checks nothing.
+/// Computes the CRC-32C of a record, which FASTER itself does not check. It is seeded with the record's position,
+/// because a record that is found at another position is as wrong as one with a flipped bit.
 /// </summary>
 internal static class RecordChecksum
 {

@@ -3,25 +3,32 @@ using System.Buffers.Binary;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The payload of a record, little-endian; the store adds a checksum seeded with the record's revision:
+/// Encodes and decodes a record, which is one version of a key. The layout is little-endian, and the record store adds
+/// a checksum.
+/// </summary>
+/// <remarks>
 /// <code>
 /// offset 0     1        9         17      25           29   29 + key length
 ///        flags create   version   lease   key length   key  value …
 /// </code>
-/// flags: 0x10 = this layout, +1 = tombstone (then only the key is there). The mod revision is the record's own key.
-/// </summary>
+/// <para>The flags are 0x10 for this layout, plus 1 for a tombstone, which has only its key. The mod revision is not
+/// stored, because it is the position under which the record is kept.</para>
+/// </remarks>
 internal static class RecordCodec
 {
     public const int HeaderBytes = 29;
     public const byte Layout = 0x10;
 
     /// <summary>
-    /// First byte of what stands for a record in pieces, and of a piece (<see cref="RecordPieces"/>).
+    /// The first byte of the head of a record that is stored in pieces (<see cref="RecordPieces"/>). Each piece starts
+    /// with <see cref="Piece"/>.
     /// </summary>
     public const byte Head = Layout | 0x02;
     public const byte Piece = Layout | 0x04;
 
-    /// <summary>First byte of what stands for a record without its value (<see cref="RecordStub"/>).</summary>
+    /// <summary>
+    /// The first byte of a stub, which stands for a record without its value (<see cref="RecordStub"/>).
+    /// </summary>
     public const byte Stub = Layout | 0x08;
 
     private const byte Tombstone = 0x01;
@@ -38,7 +45,7 @@ internal static class RecordCodec
         change.Value.Span.CopyTo(record[(HeaderBytes + change.Key.Length)..]);
     }
 
-    /// <summary>Writes all that stands before the value.</summary>
+    /// <summary>Writes the part of a record that comes before the value.</summary>
     public static void WriteHeader(byte layout, in RecordHeader header, Span<byte> record)
     {
         record[0] = (byte)(layout | (header.IsTombstone ? Tombstone : 0));
@@ -51,7 +58,7 @@ internal static class RecordCodec
 
     public static byte LayoutOf(ReadOnlySpan<byte> record) => (byte)(record[0] & ~Tombstone);
 
-    /// <summary>A copy that begins with another layout.</summary>
+    /// <summary>Returns a copy of a record whose first byte names another layout.</summary>
     public static byte[] WithLayout(ReadOnlySpan<byte> record, byte layout) =>
         [(byte)(layout | (record[0] & Tombstone)), .. record[1..]];
 
@@ -63,7 +70,7 @@ internal static class RecordCodec
     public static ReadOnlySpan<byte> Key(ReadOnlySpan<byte> record) =>
         record.Slice(HeaderBytes, BinaryPrimitives.ReadInt32LittleEndian(record[25..]));
 
-    /// <summary>What the index needs of a record.</summary>
+    /// <summary>Decodes the part of a record that the index needs, which is all but the value.</summary>
     public static RecordHeader ReadHeader(RecordKey at, ReadOnlySpan<byte> record)
     {
         byte layout = record.Length > 0 && LayoutOf(record) is Head or Piece or Stub ? LayoutOf(record) : Layout;
@@ -78,8 +85,8 @@ internal static class RecordCodec
     }
 
     /// <summary>
-    /// The pair; its key and value are slices of <paramref name="record"/>. A tombstone has only its key and mod
-    /// revision.
+    /// Decodes a record into a pair, whose key and value are slices of <paramref name="record"/>. A tombstone has only
+    /// its key and mod revision.
     /// </summary>
     public static KeyValue Read(RecordKey at, ReadOnlyMemory<byte> record)
     {
@@ -95,11 +102,11 @@ internal static class RecordCodec
         );
     }
 
-    /// <summary>The value, as a slice of <paramref name="record"/>.</summary>
+    /// <summary>Returns the value, as a slice of <paramref name="record"/>.</summary>
     public static ReadOnlySpan<byte> Value(RecordKey at, ReadOnlySpan<byte> record) =>
         record[(HeaderBytes + CheckLayout(at, record))..];
 
-    /// <summary>Length of the key.</summary>
+    /// <summary>Throws unless a record has the expected layout, and returns the length of its key.</summary>
     private static int CheckLayout(RecordKey at, ReadOnlySpan<byte> record, byte layout = Layout)
     {
         if (record.Length < HeaderBytes || LayoutOf(record) != layout)
@@ -115,7 +122,10 @@ internal static class RecordCodec
             : throw Malformed(at, $"has a key of {keyLength} bytes in {record.Length}");
     }
 
-    /// <summary>Its checksum matches, so no disk did this. A restart builds the index anew, and verifies it.</summary>
+    /// <summary>
+    /// Creates the error for a record that makes no sense although its checksum matches. No disk has caused that, so
+    /// the advice is a restart, which rebuilds the index and verifies it.
+    /// </summary>
     public static LoomException Malformed(RecordKey at, string what) =>
         new(
             LoomErrorCode.Corruption,
@@ -123,7 +133,7 @@ internal static class RecordCodec
         );
 }
 
-/// <summary>What the index, and the table of leases, need of a record.</summary>
+/// <summary>All of a record but its value, which is what the index and the table of leases need.</summary>
 internal readonly ref struct RecordHeader(
     ReadOnlySpan<byte> key,
     bool isTombstone,

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// What the index remembers of a record, so that the content of the state, the size of a response and most of its
-/// numbers are known without reading it back: 12 bytes.
+/// The 12 bytes that the index remembers of a record: its hash, its size, and whether it has a lease. With them, the
+/// sums of the state, the size of a response and most of its numbers are known without reading the record.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal readonly record struct RecordMark
@@ -22,11 +22,12 @@ internal readonly record struct RecordMark
 
     public int Bytes => packed & int.MaxValue;
 
-    /// <summary>The version names a lease; which one stands in the record.</summary>
+    /// <summary>True if the version has a lease. Only the record says which one.</summary>
     public bool HasLease => packed < 0;
 
     /// <summary>
-    /// XxHash3 of the record, seeded with its revision: the same bytes under another revision are other content.
+    /// Returns the mark of a record. Its hash is an XxHash3 that is seeded with the position, so the same bytes at
+    /// another revision count as different content.
     /// </summary>
 #pragma warning disable RS0030 // System.IO.Hashing does no I/O; its namespace only says so.
     public static RecordMark Of(RecordKey at, ReadOnlySpan<byte> record) =>

@@ -1,8 +1,8 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// How many records to read together where their sizes are not known: about a mebibyte by the size of those before, and
-/// few at first.
+/// Chooses how many records to read together when their sizes are unknown. It starts with a few, and then aims at about
+/// 1 MiB, going by the sizes in the previous page.
 /// </summary>
 internal struct RecordPage()
 {

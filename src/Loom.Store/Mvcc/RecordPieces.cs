@@ -1,44 +1,52 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// How a record is stored that is larger than the record store takes in one: in pieces, and a head that stands for the
-/// whole. A reader gets the record as it was, so nothing else knows of it:
-/// the state and its hashes are the same on members that store it otherwise.
-/// <code>
-/// head    at main.sub                layout 0x12 │ as the record's stub (RecordStub)
-/// piece i at main.-(1 + 16 sub + i)  layout 0x14 │ create, version, lease, key as ever │ 1 MiB of the value; the last one less
-/// </code>
-/// Pieces have the key in them, because the store asks with it whether a record is still needed.
+/// Splits a record that is too large for the record store into pieces and a head, and joins them again.
 /// </summary>
+/// <remarks>
+/// <para>A reader gets the record back whole, so nothing else knows of the pieces. The state and its hashes are the
+/// same on members that store the record differently.</para>
+/// <code>
+/// head      at main.sub                 layout 0x12 │ the rest as in a stub (RecordStub)
+/// piece i   at main.-(1 + 16 sub + i)   layout 0x14 │ create, version, lease, key │ up to 1 MiB of the value
+/// </code>
+/// <para>Each piece repeats the key, because the store needs it to ask whether the record is still needed.</para>
+/// </remarks>
 internal static class RecordPieces
 {
-    /// <summary>Largest record that is stored whole.</summary>
+    /// <summary>The size of the largest record that is stored whole.</summary>
     public const int MaxWholeBytes = 2 << 20;
 
-    /// <summary>Largest record at all: no command is longer.</summary>
+    /// <summary>The size of the largest possible record. No command is longer.</summary>
     public const int MaxBytes = MaxPieces * PieceBytes;
 
     private const int MaxPieces = 16;
     private const int PieceBytes = 1 << 20;
 
-    /// <summary>Key of a piece.</summary>
+    /// <summary>Returns the position under which a piece of a record is stored.</summary>
     public static RecordKey KeyOf(RecordKey record, int piece) =>
         new(record.Main, checked(-1 - (record.Sub * MaxPieces) - piece));
 
-    /// <summary>Key of the record that a piece belongs to; of any other record its own.</summary>
+    /// <summary>
+    /// Returns the position of the record that a piece belongs to. Any other position is returned unchanged.
+    /// </summary>
     public static RecordKey OwnerOf(RecordKey at) => at.Sub >= 0 ? at : new(at.Main, (-1 - at.Sub) / MaxPieces);
 
-    /// <summary>How many pieces a record has.</summary>
+    /// <summary>Returns the number of pieces for a value of this size.</summary>
     public static int Count(int valueBytes) => (valueBytes + PieceBytes - 1) / PieceBytes;
 
-    /// <summary>Which piece stands at a key, as a bit.</summary>
+    /// <summary>
+    /// Returns a bit that stands for the piece at this position, for a mask of the pieces that were found.
+    /// </summary>
     public static int BitOf(RecordKey at) => 1 << ((-1 - at.Sub) % MaxPieces);
 
-    /// <summary>Whether a record, or the one that a stub stands for, is stored in pieces.</summary>
+    /// <summary>Returns whether a record, or the record that a stub stands for, is stored in pieces.</summary>
     public static bool IsCut(ReadOnlySpan<byte> record) =>
         (RecordStub.Is(record) ? RecordStub.MarkOf(record).Bytes : record.Length) > MaxWholeBytes;
 
-    /// <summary>Cuts a record: its pieces first, its head last. Of a stub, each piece is a stub.</summary>
+    /// <summary>
+    /// Splits a record, and appends first its pieces and then its head. If the record is a stub, each piece is a stub.
+    /// </summary>
     public static void Cut(RecordKey at, ReadOnlySpan<byte> record, Action<RecordKey, byte[]> append)
     {
         RecordHeader header = RecordCodec.ReadHeader(at, record);
@@ -58,14 +66,16 @@ internal static class RecordPieces
         append(at, RecordCodec.WithLayout(RecordStub.Of(header, mark), RecordCodec.Head));
     }
 
-    /// <summary>Whether what is stored at a key is the head of a record in pieces.</summary>
+    /// <summary>Returns whether stored bytes are the head of a record in pieces.</summary>
     public static bool IsHead(ReadOnlySpan<byte> stored) => RecordStub.HasForm(stored, RecordCodec.Head);
 
-    /// <summary>The mark of the record that is stored so: whole, in pieces, or as a stub.</summary>
+    /// <summary>Returns the mark of the original record, whether it is stored whole, in pieces, or as a stub.</summary>
     public static RecordMark MarkOf(RecordKey at, ReadOnlySpan<byte> stored) =>
         IsHead(stored) || RecordStub.Is(stored) ? RecordStub.MarkOf(stored) : RecordMark.Of(at, stored);
 
-    /// <summary>Puts a record together. If a piece is a stub, so is the record. False: a piece is gone.</summary>
+    /// <summary>
+    /// Joins the pieces of a record. If a piece is a stub, the result is a stub. Returns false if a piece is missing.
+    /// </summary>
     public static bool TryJoin(
         RecordKey at,
         ReadOnlySpan<byte> head,

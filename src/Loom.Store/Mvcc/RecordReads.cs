@@ -1,9 +1,8 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The index named a record that the record store does not hold. For a reader it means that compaction overtook the
-/// read:
-/// try again at the new revision. When the compacted revision has not moved, it is corruption.
+/// Reports that the record store lacks a record that the index has named. Usually a compaction has overtaken the read,
+/// and the reader should retry at the new revision. If the compacted revision has not moved, it is corruption.
 /// </summary>
 internal sealed class RecordGoneException(RecordKey at)
     : Exception($"The record of revision {at.Main}.{at.Sub} is gone.")
@@ -11,7 +10,7 @@ internal sealed class RecordGoneException(RecordKey at)
     public RecordKey At { get; } = at;
 }
 
-/// <summary>Index entries → pairs.</summary>
+/// <summary>Reads the records at positions from the index, and decodes them into key-value pairs.</summary>
 internal static class RecordReads
 {
     private const int Chunk = 256;
@@ -26,12 +25,14 @@ internal static class RecordReads
         return RequireKey(RecordCodec.Read(at, record), at, key);
     }
 
-    /// <summary>Returns the pair that was read at a place, after it has checked that this is the key which the index has there.</summary>
+    /// <summary>
+    /// Returns the pair that was read at a place, after it has checked that this is the key which the index has there.
+    /// </summary>
     /// <exception cref="LoomException">Corruption: the record belongs to another key.</exception>
     public static KeyValue RequireKey(KeyValue pair, RecordKey at, ReadOnlySpan<byte> key) =>
         pair.Key.Span.SequenceEqual(key) ? pair : throw OfAnotherKey(at);
 
-    /// <summary>Only the value. It may lie in <paramref name="buffer"/>.</summary>
+    /// <summary>Reads only the value of a record, which may then lie in <paramref name="buffer"/>.</summary>
     public static ReadOnlySpan<byte> ReadValue(
         IRecordReads records,
         RecordKey at,
@@ -50,7 +51,7 @@ internal static class RecordReads
     }
 
     /// <summary>
-    /// Reads many in chunks, so that a large range pipelines its disk reads without a second copy of everything.
+    /// Reads many records in chunks, so that a large range pipelines its disk reads without holding everything twice.
     /// </summary>
     public static void ReadMany(IRecordReads records, ReadOnlySpan<RecordKey> keys, List<KeyValue> pairs)
     {

@@ -4,16 +4,19 @@ using Loom.Store.Model;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// All of a record but its value. It stands in for a record that has no good copy (S9), also in snapshots and backups.
-/// It counts in the sums of the state as the record did, and a copy that turns up later can be verified by it.
-/// <code>
-/// layout 0x18 │ create, version, lease, key as ever │ i32 bytes of the value │ u64 hash of the record (RecordMark); 0: not known
-/// </code>
-/// The head of a record in pieces has the same form (<see cref="RecordPieces"/>).
+/// Encodes a <i>stub</i>, which is all of a record but its value. It stands in for a damaged record of which no good
+/// copy exists, also in snapshots and backups (rule S9).
 /// </summary>
+/// <remarks>
+/// <para>A stub counts in the sums of the state as its record did, and can verify a copy that turns up later. The head
+/// of a record in pieces has the same form (<see cref="RecordPieces"/>).</para>
+/// <code>
+/// layout 0x18 │ create, version, lease, key │ i32 bytes of the value │ u64 hash of the record, or 0 if unknown
+/// </code>
+/// </remarks>
 internal static class RecordStub
 {
-    /// <summary>What stands in the place of the value.</summary>
+    /// <summary>The size of the length and hash that take the place of the value.</summary>
     public const int TailBytes = sizeof(int) + sizeof(ulong);
 
     public static bool Is(ReadOnlySpan<byte> stored) => HasForm(stored, RecordCodec.Stub);
@@ -35,7 +38,7 @@ internal static class RecordStub
 
     public static int ValueBytes(ReadOnlySpan<byte> stub) => BinaryPrimitives.ReadInt32LittleEndian(stub[^TailBytes..]);
 
-    /// <summary>The mark of the record that it stands for.</summary>
+    /// <summary>Returns the mark of the record that a stub stands for.</summary>
     public static RecordMark MarkOf(ReadOnlySpan<byte> stub) =>
         new(
             BinaryPrimitives.ReadUInt64LittleEndian(stub[^sizeof(ulong)..]),
@@ -43,18 +46,23 @@ internal static class RecordStub
             RecordCodec.HasLease(stub)
         );
 
-    /// <summary>Whether a copy is the record that the stub stands for.</summary>
+    /// <summary>
+    /// Returns whether a copy is the record that a stub stands for. If the stub has no hash, any copy fits.
+    /// </summary>
     public static bool Fits(ReadOnlySpan<byte> stub, RecordKey at, ReadOnlySpan<byte> copy) =>
         MarkOf(stub) is var mark && (mark.Hash == 0 || RecordPieces.MarkOf(at, copy) == mark);
 
-    /// <summary>What is stored of a record that holds no value: a tombstone, an empty value, or a head. Else null.</summary>
+    /// <summary>
+    /// Rebuilds stored bytes from their stub alone, if they hold no value: a tombstone, an empty value, or the head of
+    /// a record in pieces. Otherwise returns null.
+    /// </summary>
     public static byte[]? Rebuild(ReadOnlySpan<byte> stub, RecordKey at) =>
         at.Sub < 0 ? null
         : ValueBytes(stub) == 0 ? RecordCodec.WithLayout(stub[..^TailBytes], RecordCodec.Layout)
         : MarkOf(stub).Bytes > RecordPieces.MaxWholeBytes ? RecordCodec.WithLayout(stub, RecordCodec.Head)
         : null;
 
-    /// <summary>For the reader that needs the value.</summary>
+    /// <summary>Creates the error for a reader that needs a value of which only the stub is left.</summary>
     public static LoomException ValueLost(RecordKey at, ReadOnlySpan<byte> key) =>
         new(
             LoomErrorCode.Corruption,

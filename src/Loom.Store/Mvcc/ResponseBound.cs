@@ -1,19 +1,23 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// A response would hold more than its bound. Thrown while it is read, before most of it is; the one who set the bound
-/// catches it.
+/// Reports that a response would exceed its <see cref="ResponseBound"/>. It is thrown before most of the response is
+/// read, and the code that has set the bound catches it.
 /// </summary>
 internal sealed class ResponseBoundException : Exception;
 
-/// <summary>What one response may hold in memory: all ranges of a read-only transaction count together.</summary>
-/// <param name="bytes">At most so many.</param>
+/// <summary>
+/// Limits the memory that one response may hold. All ranges of a read-only transaction count together.
+/// </summary>
+/// <param name="bytes">The limit in bytes.</param>
 internal sealed class ResponseBound(long bytes)
 {
-    /// <summary>What a pair takes beside its record: the objects for it here, and those of who sends it on.</summary>
+    /// <summary>
+    /// The bytes that a pair takes besides its record: its objects here, and those of the code that sends it on.
+    /// </summary>
     public const int PairBytes = 400;
 
-    /// <summary>For a record whose size is not known before it is read.</summary>
+    /// <summary>The size that is assumed for a record whose size is unknown until it is read.</summary>
     public const int GuessedBytes = 4096;
 
     private long held;
@@ -29,7 +33,7 @@ internal sealed class ResponseBound(long bytes)
 
     public static int BytesOf(KeyValue pair) => pair.Key.Length + pair.Value.Length;
 
-    /// <summary>What pairs that were read hold, about.</summary>
+    /// <summary>Returns roughly the bytes of memory that these pairs hold.</summary>
     public static long BytesOf(IReadOnlyList<KeyValue> pairs)
     {
         long sum = 0;

@@ -3,17 +3,14 @@ using System.Runtime.InteropServices;
 
 namespace Loom.Store.Mvcc;
 
-/// <summary>
-/// Sums over the state as S2 defines it: every version above the compacted revision, and per key the newest at or below
-/// it, unless that is a tombstone strictly below.
-/// A function of the log alone: a compaction counts at once and in full when it is applied, however much of it is
-/// trimmed, so replicas at one index have the same sums (S5).
-/// The applier's.
-/// </summary>
+/// <summary>Keeps the hash, count and size of all versions that the state holds. Only the applier uses it.</summary>
 /// <remarks>
-/// What each version needs is known when it is written or replaced: a version that is followed by another at revision r
-/// leaves with a compaction at r or later, a tombstone at m with one at m + 1 or later, or at m when its own
-/// transaction puts the key again:
+/// <para>The state holds every version above the compacted revision, and each key's newest one at or below it, unless
+/// that is a tombstone strictly below (rule S2). The sums depend on the log alone: a compaction counts in full as soon
+/// as it is applied, however much has been trimmed. So replicas at the same index have the same sums (rule S5).</para>
+/// <para>That is possible because a version's expiry is known as soon as it is written or replaced. A version that is
+/// replaced at revision r is dropped by a compaction at r or later. A tombstone at m is dropped at m + 1 or later, or
+/// at m if its own transaction puts the key again:</para>
 /// <code>
 ///   put@2 put@4 del@6 put@9      2 leaves at 4, 4 at 6, the tombstone 6 at 7; 9 stays
 /// </code>
@@ -23,18 +20,20 @@ internal sealed class StateContent
     private readonly ExpiringVersions replaced = new();
     private readonly ExpiringVersions tombstones = new();
 
-    // Tombstones of the newest revision: its transaction may still put their keys again. In order of sub.
+    // The tombstones of the newest revision, in the order of their sub-revisions. Its transaction may still put their
+    // keys again.
     private readonly List<(RecordKey At, RecordMark Mark, bool Replaced)> fresh = [];
 
-    /// <summary>What the state holds.</summary>
+    /// <summary>The sums over all versions that the state holds.</summary>
     public ContentSums Sums { get; private set; }
 
-    /// <summary>The part of it that a later compaction can drop. It has no hash.</summary>
+    /// <summary>The count and size of the versions that a later compaction can drop. Its hash is always 0.</summary>
     public ContentSums History => new(0, replaced.Versions + tombstones.Versions, replaced.Bytes + tombstones.Bytes);
 
     /// <summary>
-    /// A state that was loaded: its sums, and what later compactions drop of it, in any order
-    /// (<see cref="ContentLoader"/>). The tombstones of its newest deletion come apart: an import may go on in that revision.
+    /// Creates the content of a loaded state from its sums and its expiring versions, in any order
+    /// (<see cref="ContentLoader"/>). The tombstones of its newest delete are passed separately, because an import may
+    /// still add to that revision.
     /// </summary>
     public static StateContent Load(
         ContentSums sums,
@@ -55,7 +54,8 @@ internal sealed class StateContent
     }
 
     /// <summary>
-    /// A version is written. <paramref name="old"/> is the key's newest one before, if there is one. Revisions grow.
+    /// Counts a new version. <paramref name="old"/> is the key's previous newest version, if it has one. Revisions must
+    /// not decrease from call to call.
     /// </summary>
     public void Add(RecordKey at, bool isTombstone, in RecordMark mark, in KeyHead? old)
     {
@@ -72,7 +72,7 @@ internal sealed class StateContent
         }
     }
 
-    /// <summary>The state is compacted at a revision that is not above the newest one.</summary>
+    /// <summary>Subtracts what a compaction drops. Its revision must not be above the newest one.</summary>
     public void Compact(long revision)
     {
         // An import may raise the revision without a record, and a loaded state may have newer revisions.
@@ -81,7 +81,10 @@ internal sealed class StateContent
     }
 
     /// <inheritdoc cref="ExpiringVersions.RevisionThatDrops"/>
-    /// <remarks>Tombstones leave right behind what they have replaced, so somewhat more goes than was asked for.</remarks>
+    /// <remarks>
+    /// Tombstones are dropped right after the versions that they have replaced, so somewhat more goes than was asked
+    /// for.
+    /// </remarks>
     public long RevisionThatDrops(long bytes, long versions, int overheadBytes) =>
         replaced.RevisionThatDrops(bytes, versions, overheadBytes);
 

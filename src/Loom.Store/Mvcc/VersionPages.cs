@@ -4,24 +4,29 @@ namespace Loom.Store.Mvcc;
 internal delegate bool VersionVisit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest);
 
 /// <summary>
-/// Walks versions as <see cref="KeyIndex"/> gives them, but in pages: while one walk lasts, the index reuses no memory.
+/// Walks the versions of a <see cref="KeyIndex"/> in pages. One long walk would do harm, because the index reuses no
+/// memory while a walk lasts.
 /// </summary>
-/// <param name="index">Holds the versions.</param>
+/// <param name="index">The index.</param>
 /// <param name="compacted">The compacted revision of the state that is walked.</param>
-/// <param name="revision">Its newest revision.</param>
-/// <param name="pageVersions">Versions in a page.</param>
-/// <param name="visit">Gets each version with its key. False ends the walk. It must not wait or read from a disk.</param>
+/// <param name="revision">The newest revision of that state.</param>
+/// <param name="pageVersions">The number of versions in a page.</param>
+/// <param name="visit">Receives each version with its key, and returns false to end the walk. It must not wait or read
+/// from a disk.</param>
 internal sealed class VersionPages(KeyIndex index, long compacted, long revision, int pageVersions, VersionVisit visit)
 {
     private RecordKey after = RecordKey.BeforeAll;
 
-    /// <summary>The key at which the next page begins.</summary>
+    /// <summary>The key at which the next page starts.</summary>
     public ReadOnlyMemory<byte> Start { get; set; }
 
-    /// <summary>Of the newest revision, the walk takes only versions up to this one: an import may go on in it.</summary>
+    /// <summary>
+    /// The last sub-revision of the newest revision that the walk includes, because an import may still add to that
+    /// revision.
+    /// </summary>
     public int LastSub { get; init; } = int.MaxValue;
 
-    /// <summary>Walks one page. True: it was full, so more may follow.</summary>
+    /// <summary>Walks one page. Returns true if the page was full, so that more may follow.</summary>
     public bool Next()
     {
         Page page = new(pageVersions, visit);
@@ -44,7 +49,7 @@ internal sealed class VersionPages(KeyIndex index, long compacted, long revision
 
     private struct Page(int left, VersionVisit visit) : IVersionVisitor
     {
-        /// <summary>The version that filled it. Only this key is copied.</summary>
+        /// <summary>The version that filled the page, or null if it is not full. Only this one key is copied.</summary>
         public (byte[] Key, RecordKey At)? Last { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)

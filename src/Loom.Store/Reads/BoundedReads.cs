@@ -2,22 +2,25 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Reads;
 
-/// <summary>
-/// Reads of bounded age (R2). Once a barrier has passed, this replica has each write that was acknowledged before that
-/// barrier began. So its age is the time since then, by this member's clock alone. While there are such reads, barriers
-/// run in the background, one at a time.
-/// </summary>
-/// <param name="barrier">Asks the leader, and takes no read lease.</param>
+/// <summary>Serves reads that accept data of a bounded age, usually without asking the leader (rule R2).</summary>
+/// <remarks>
+/// Once a read barrier has passed, this replica has every write that was acknowledged before that barrier started. So
+/// the replica's age is the time since then, which this member can measure with its own clock alone. While such reads
+/// go on, barriers run in the background, one at a time, to keep the age low.
+/// </remarks>
+/// <param name="barrier">A read barrier that asks the leader, and takes no read lease.</param>
 /// <param name="time">The replica's clock.</param>
 internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, TimeProvider time) : IDisposable
 {
-    /// <summary>The barriers end so long after the last read.</summary>
+    /// <summary>The background barriers stop this long after the last read.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The longest time between two barriers. So an outage finds this replica at most about that old.</summary>
-    private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// The max time between two barriers. So when an outage starts, this replica is at most about that old.
+    /// </summary>
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan ShortestInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(10);
 
     private const long Never = long.MinValue;
 
@@ -31,17 +34,19 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
     private long intervalTicks = long.MaxValue;
     private long wantedAt;
 
-    // When a reader last needed the present pace.
+    // The timestamp at which a reader last needed the current interval.
     private long pacedAt;
 
-    /// <summary>Completes once this replica is at most so old.</summary>
-    /// <exception cref="LoomException">It is older, and the leader did not confirm it.</exception>
+    /// <summary>
+    /// Completes once this replica is no older than <paramref name="maxAge"/>, which is usually at once.
+    /// </summary>
+    /// <exception cref="LoomException">The replica is older, and the leader could not be asked.</exception>
     public ValueTask WaitAsync(TimeSpan maxAge, CancellationToken cancellationToken)
     {
         long now = clock.GetTimestamp();
         KeepFresh(maxAge, now);
 
-        // This clock may be slow by 10 % (G2).
+        // Add an eighth as a margin, because this clock may be slow by 10 % (rule G2).
         return AgeAt(now) is { } age && age + (age / 8) <= maxAge
             ? ValueTask.CompletedTask
             : AskAsync(maxAge, cancellationToken);
@@ -52,8 +57,11 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
 
     public void Dispose() => closing.Cancel();
 
-    private TimeSpan? AgeAt(long now) =>
-        Volatile.Read(ref confirmedAt) is var at && at != Never ? clock.GetElapsedTime(at, now) : null;
+    private TimeSpan? AgeAt(long now)
+    {
+        long at = Volatile.Read(ref confirmedAt);
+        return at != Never ? clock.GetElapsedTime(at, now) : null;
+    }
 
     private async ValueTask AskAsync(TimeSpan maxAge, CancellationToken cancellationToken)
     {
@@ -69,21 +77,24 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
 
     private async ValueTask ConfirmAsync(CancellationToken cancellationToken)
     {
-        long began = clock.GetTimestamp();
+        long started = clock.GetTimestamp();
         await barrier(cancellationToken).ConfigureAwait(false);
         lock (gate)
         {
-            Volatile.Write(ref confirmedAt, Math.Max(confirmedAt, began));
+            Volatile.Write(ref confirmedAt, Math.Max(confirmedAt, started));
         }
     }
 
-    /// <summary>The smallest age of the last minute sets the pace. The lock is taken about once a second.</summary>
+    /// <summary>
+    /// Starts the background barriers, or adapts their interval to half the smallest age that a reader has asked for in
+    /// the last minute. It takes the lock only about once a second.
+    /// </summary>
     private void KeepFresh(TimeSpan maxAge, long now)
     {
-        long interval = Math.Clamp(maxAge.Ticks / 2, ShortestInterval.Ticks, LongestInterval.Ticks);
+        long interval = Math.Clamp(maxAge.Ticks / 2, MinInterval.Ticks, MaxInterval.Ticks);
         long current = Volatile.Read(ref intervalTicks);
         long notedAt = interval == current ? Volatile.Read(ref pacedAt) : Volatile.Read(ref wantedAt);
-        if (interval >= current && clock.GetElapsedTime(notedAt, now) < LongestInterval)
+        if (interval >= current && clock.GetElapsedTime(notedAt, now) < MaxInterval)
         {
             return;
         }
@@ -117,15 +128,18 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
         {
             await Task.Delay(interval > spent ? interval - spent : TimeSpan.Zero, clock, closing.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            long began = clock.GetTimestamp();
+            long started = clock.GetTimestamp();
 
-            // A reader that finds the replica too old asks by itself, and gets the error.
+            // Errors are ignored here. A reader that finds the replica too old runs its own barrier, and gets the
+            // error.
             await ConfirmAsync(closing.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            spent = clock.GetElapsedTime(began);
+            spent = clock.GetElapsedTime(started);
         }
     }
 
-    /// <summary>Null: the barriers end, and the next read starts them again.</summary>
+    /// <summary>
+    /// Returns the time until the next barrier, or null if the barriers should stop. The next read restarts them.
+    /// </summary>
     private TimeSpan? NextInterval()
     {
         lock (gate)

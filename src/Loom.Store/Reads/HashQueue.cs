@@ -3,20 +3,22 @@ using Loom.Store.Model;
 namespace Loom.Store.Reads;
 
 /// <summary>
-/// Hashes of the history, one after another: each reads every record and holds the keys of all of them, so two at once
-/// would double that for nothing.
-/// Bounded: <see cref="MaxWaiting"/> callers, then a new one is refused. They run on the thread pool, so that no
-/// caller's thread is held for seconds.
+/// Computes hashes of the history (etcd's HashKV) one after another. Each reads every record and holds the keys of all
+/// of them, so two at once would double that cost for nothing.
 /// </summary>
+/// <remarks>
+/// Hashes run on the thread pool, so that no caller's thread is blocked for seconds. Once <see cref="MaxWaiting"/>
+/// callers are waiting, further ones are refused.
+/// </remarks>
 internal sealed class HashQueue(LocalReads reads) : IAsyncDisposable
 {
     public const int MaxWaiting = 64;
 
-    /// <summary>How long closing waits for the hash that runs.</summary>
+    /// <summary>How long closing waits for a running hash.</summary>
     public static readonly TimeSpan CloseLimit = TimeSpan.FromMilliseconds(500);
 
-    // Neither is ever disposed: their wait handles are never used. And a late caller must meet a closed store rather
-    // than a disposed object.
+    // Neither is ever disposed of. Their wait handles are never used, and a late caller must get the error of a closed
+    // store, and not an ObjectDisposedException.
     private readonly SemaphoreSlim turn = new(1, 1);
     private readonly CancellationTokenSource closing = new();
     private int callers;
@@ -55,9 +57,9 @@ internal sealed class HashQueue(LocalReads reads) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Ends what runs and what waits. Afterwards nothing reads records for a hash, and nothing ever will: the turn is
-    /// kept. Unless the disk holds up a read of one:
-    /// closing does not wait for that; the record store counts its readers itself.
+    /// Cancels the running hash and all waiting ones. It keeps the semaphore, so that no hash reads a record
+    /// afterwards. If the disk holds up a read, closing does not wait beyond <see cref="CloseLimit"/>, because the
+    /// record store counts its readers itself.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -5,10 +5,14 @@ using Loom.Store.Model;
 namespace Loom.Store.Reads;
 
 /// <summary>
-/// The keys that read leases cover (G9). A prefix has all keys of a map or none of them, because
-/// <see cref="ReadLeaseText"/> refuses any other. So the index entries that apply derives from a record lie in the same
-/// prefix as that record, and the keys that a command names are enough to decide.
+/// The key prefixes that read leases cover. Only writes to these keys wait for the holders of leases, and only reads of
+/// these keys are served by a lease (rule G9).
 /// </summary>
+/// <remarks>
+/// A prefix has all keys of a map or none of them, because <see cref="ReadLeaseText"/> refuses any other. So the index
+/// entries that apply derives from a record lie in the same prefix as that record, and it is enough to look at the keys
+/// that a command names.
+/// </remarks>
 /// <param name="text">The prefixes, separated by commas. An empty text stands for the whole state.</param>
 internal sealed class LeasedKeys(string text) : ILeaseScope
 {
@@ -20,7 +24,7 @@ internal sealed class LeasedKeys(string text) : ILeaseScope
 
     public bool IsWholeState => text.Length == 0;
 
-    /// <summary>Whether one of the prefixes has each key of this range.</summary>
+    /// <summary>Returns whether the whole range lies inside one of the prefixes.</summary>
     public bool Contain(KeyRange range)
     {
         foreach (KeyRange prefix in prefixes)
@@ -51,7 +55,10 @@ internal sealed class LeasedKeys(string text) : ILeaseScope
         return IsWholeState;
     }
 
-    /// <summary>The range of a prefix always has an end, because no text has the byte FF.</summary>
+    /// <summary>
+    /// Returns whether a range ends inside a prefix. The range of a prefix always has an end, because UTF-8 text never
+    /// has the byte FF.
+    /// </summary>
     private static bool EndsWithin(KeyRange range, KeyRange prefix) =>
         range.IsSingle || (!range.IsOpenEnded() && range.End.Span.SequenceCompareTo(prefix.End.Span) <= 0);
 }

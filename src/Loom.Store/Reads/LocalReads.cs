@@ -8,21 +8,27 @@ using Loom.Store.State;
 
 namespace Loom.Store.Reads;
 
-/// <summary>
-/// Reads of what this replica has published, on the caller's thread, without locks. A read takes the published
-/// revision, walks, and then asks whether compaction has passed the revision that it read: only then can something have
-/// been missing from the walk, and it is done again. It stays in one generation of the state from beginning to end;
-/// when that one was replaced by a snapshot and closed meanwhile, it is done again in the new one.
-/// </summary>
+/// <summary>Reads the state that this replica has published, on the caller's thread and without locks.</summary>
+/// <remarks>
+/// <para>Reads are optimistic, so that they never block the applier. A read takes the published revision and reads the
+/// keys as of that revision. Two things can spoil it, and in both cases it starts again:</para>
+/// <list type="bullet">
+/// <item>A compaction has passed the revision meanwhile, so versions may have been missing. The read checks that at its
+/// end.</item>
+/// <item>A snapshot has replaced the state and closed its records. Each attempt stays in one
+/// <see cref="StateGeneration"/>, so it never mixes two states.</item>
+/// </list>
+/// </remarks>
 internal sealed class LocalReads(LoomStateMachine machine)
 {
-    /// <summary>A larger record gets an array of its own.</summary>
+    /// <summary>The size of each thread's buffer. A larger record gets an array of its own.</summary>
     private const int BufferBytes = 16 << 10;
 
-    // A record is verified here before the caller sees a byte of it.
+    // A record is copied here and verified before the caller sees a byte of it.
     [ThreadStatic]
     private static byte[]? spareBuffer;
 
+    /// <summary>Returns a key with its current value, or null if the key does not exist.</summary>
     public KeyValue? Get(ReadOnlyMemory<byte> key)
     {
         while (true)
@@ -46,10 +52,10 @@ internal sealed class LocalReads(LoomStateMachine machine)
     }
 
     /// <summary>Appends the value of a key to <paramref name="target"/>.</summary>
-    /// <returns>Its mod revision; 0: there is no such key.</returns>
+    /// <returns>The key's mod revision, or 0 if the key does not exist.</returns>
     public long CopyValue(ReadOnlySpan<byte> key, IBufferWriter<byte> target)
     {
-        // Taken away while it is used: the target is the caller's code, and may read, too.
+        // Take the buffer away while it is in use, because the target is the caller's code and may itself read.
         byte[] buffer = spareBuffer ?? new byte[BufferBytes];
         spareBuffer = null;
         long modRevision = FindValue(key, buffer, out ReadOnlySpan<byte> value);
@@ -62,7 +68,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
         return modRevision;
     }
 
-    /// <summary>Runs a checked query; the code tells a refusal by revision.</summary>
+    /// <summary>Runs a query whose form has been checked.</summary>
+    /// <returns>0 on success, or the error code if the query's revision is compacted or in the future.</returns>
     public LoomErrorCode Range(RangeQuery query, out RangeResult? result)
     {
         while (true)
@@ -101,7 +108,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
     }
 
-    /// <summary>Runs a checked read-only transaction at one revision.</summary>
+    /// <summary>Runs a read-only transaction at one revision. Its form must have been checked.</summary>
+    /// <returns>0 on success, or the error code if one of its reads asks for a compacted or future revision.</returns>
     public LoomErrorCode Transact(Transaction transaction, out TransactionResult? result)
     {
         while (true)
@@ -117,8 +125,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
                     out result
                 );
 
-                // The oldest revision may stand in the branch that did not run, where it may be compacted for long:
-                // only a compaction that came meanwhile counts.
+                // The oldest revision may be in the branch that did not run, and may have been compacted long ago. So
+                // only a compaction that came during this attempt is a reason to retry.
                 if (refusal != 0 || state.CompactRevision <= oldest || state.CompactRevision == view.CompactRevision)
                 {
                     return refusal;
@@ -140,7 +148,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
     }
 
     /// <summary>
-    /// Whether a command is within the budget of work. Of old revisions that is not known without reading them.
+    /// Returns whether applying a command would stay within the budget of <see cref="RequestWork"/>. If the command
+    /// asks for old revisions, this may have to read their records.
     /// </summary>
     public bool IsAffordable(Command command)
     {
@@ -173,21 +182,23 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
         catch (RecordGoneException)
         {
-            // A newer write and a compaction have passed this view. Apply reads the newer record.
+            // A newer write and a compaction have overtaken this view. Apply will read the newer record.
         }
         catch (LoomException error) when (IsReplaced(state, error)) { }
 
         return command;
     }
 
-    /// <exception cref="OperationCanceledException">Looked at before every record: this reads all of them.</exception>
+    /// <summary>Computes etcd's HashKV of the history up to a revision, or up to the newest one if that is 0.</summary>
+    /// <exception cref="OperationCanceledException">The token was cancelled. It is checked all along, because the hash
+    /// reads every record.</exception>
     public HashResult Hash(long revision, CancellationToken cancellationToken = default)
     {
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
 
-            // Also during an import, which proves itself by the hash.
+            // This is served during an import too, because the import verifies its copy by this hash.
             StateGeneration state = machine.Serving;
             ReadView view = state.View;
             LoomErrorCode refusal = RangeRule.CheckRevision(revision, view);
@@ -207,7 +218,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
                     cancellationToken
                 );
 
-                // Any compaction meanwhile changes which records count, not only one that passed the revision.
+                // Any compaction meanwhile changes which records count, even one that has not passed the revision.
                 if (state.CompactRevision == view.CompactRevision)
                 {
                     return new HashResult
@@ -252,7 +263,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
     }
 
-    /// <summary>The oldest revision that a read-only transaction looks at.</summary>
+    /// <summary>Returns the oldest revision that a read-only transaction asks for, in either branch.</summary>
     private static long Oldest(Transaction transaction, long current)
     {
         long oldest = current;
@@ -270,6 +281,9 @@ internal sealed class LocalReads(LoomStateMachine machine)
     private bool IsReplaced(StateGeneration state, LoomException error) =>
         error.Code == LoomErrorCode.Stopped && machine.Current != state;
 
+    /// <summary>
+    /// Reports a missing record as corruption, unless a compaction has passed the revision that was read.
+    /// </summary>
     private static void ThrowUnlessOvertaken(StateGeneration state, long read, RecordGoneException exception)
     {
         if (state.CompactRevision <= read)

@@ -4,12 +4,15 @@ using Loom.Store.Model;
 namespace Loom.Store.Reads;
 
 /// <summary>
-/// The keys on which the result of a linearizable read depends. With a read lease, the read waits only for the writes
-/// under way that may change one of them (G7). The default scope is the whole state, with leases, users and members.
+/// The keys on which the result of a linearizable read depends. With a read lease, the read waits only for pending
+/// writes that may change one of them (rule G7). The default scope is the whole state, including leases, users and
+/// members.
 /// </summary>
 internal readonly struct ReadScope
 {
-    /// <summary>A command with more ranges than this counts as a write of all keys. That bounds the work of a read.</summary>
+    /// <summary>
+    /// A command with more ranges than this counts as a write of all keys. That bounds the work of a read.
+    /// </summary>
     private const int MaxWrittenRanges = 64;
 
     private static readonly KeyRange[] AllKeys = [KeyRange.All];
@@ -23,8 +26,10 @@ internal readonly struct ReadScope
 
     private bool IsWholeState => many is null && one.Start.IsEmpty;
 
+    /// <summary>Returns the scope of a read.</summary>
     /// <param name="query">The read.</param>
-    /// <param name="applied">The revision of this replica. Any write may be the one that makes a later revision.</param>
+    /// <param name="applied">The revision of this replica. A read of a later revision depends on all keys, because any
+    /// write may be the one that makes that revision.</param>
     public static ReadScope Of(RangeQuery query, long applied) => new(RangeOf(query, applied));
 
     /// <inheritdoc cref="Of(RangeQuery, long)"/>
@@ -33,11 +38,14 @@ internal readonly struct ReadScope
         List<KeyRange> ranges = [];
         AddRead(query, applied, ranges);
 
-        // A transaction that reads no key asks for the revision alone.
+        // A transaction that reads no key asks only for the revision, which any write may change.
         return new ReadScope(ranges.Count == 0 ? AllKeys : ranges);
     }
 
-    /// <summary>Whether a lease for these keys may serve the read, because they have all that it depends on (G9).</summary>
+    /// <summary>
+    /// Returns whether the leased prefixes contain all keys of this scope, so that a lease may serve the read
+    /// (rule G9).
+    /// </summary>
     public bool IsWithin(LeasedKeys leased)
     {
         if (leased.IsWholeState)
@@ -61,11 +69,18 @@ internal readonly struct ReadScope
         return many.Count > 0;
     }
 
-    /// <summary>The newest entry that a read by this lease must wait for; 0: it waits for none.</summary>
-    public long IndexBy(ReadLease lease) =>
-        !IsWholeState ? lease.IndexFor(this, static (entry, scope) => scope.Overlaps(WrittenBy(entry)))
-        : lease.Index > lease.Applied ? lease.Index
-        : 0;
+    /// <summary>
+    /// Returns the index of the newest entry that a read under this lease must wait for, or 0 if it need not wait.
+    /// </summary>
+    public long IndexBy(ReadLease lease)
+    {
+        if (IsWholeState)
+        {
+            return lease.Index > lease.Applied ? lease.Index : 0;
+        }
+
+        return lease.IndexFor(this, static (entry, scope) => scope.Overlaps(WrittenBy(entry)));
+    }
 
     private static KeyRange RangeOf(RangeQuery query, long applied) =>
         query.Revision.Number > applied ? KeyRange.All : query.Range;
@@ -91,7 +106,11 @@ internal readonly struct ReadScope
         if (entry.Summary is not KeyRange[] written)
         {
             written = [.. WrittenKeys.Of(entry.Payload).Take(MaxWrittenRanges + 1)];
-            written = written.Length <= MaxWrittenRanges ? written : AllKeys;
+            if (written.Length > MaxWrittenRanges)
+            {
+                written = AllKeys;
+            }
+
             entry.Summary = written;
         }
 

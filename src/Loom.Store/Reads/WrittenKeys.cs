@@ -3,14 +3,18 @@ using Loom.Store.Commands;
 namespace Loom.Store.Reads;
 
 /// <summary>
-/// Tells from a command alone which keys it may write. The holder of a read lease waits by it (G7), and the leader
-/// decides by it whether the command must reach the holders before it commits (G9).
+/// Tells from a command alone which keys it may write. The holder of a read lease uses that to see whether a read must
+/// wait for the command (rule G7). The leader uses it to see whether the command must reach the holders before it
+/// commits (rule G9).
 /// </summary>
 internal static class WrittenKeys
 {
     private static readonly KeyRange[] AllKeys = [KeyRange.All];
 
-    /// <summary>Returns the ranges that the command names. The index entries that apply derives from them are not among these.</summary>
+    /// <summary>
+    /// Returns the ranges that an encoded command may write. The index entries that apply derives from them are not
+    /// included.
+    /// </summary>
     public static IEnumerable<KeyRange> Of(ReadOnlyMemory<byte> payload)
     {
         try
@@ -19,14 +23,16 @@ internal static class WrittenKeys
         }
         catch (CommandFormatException)
         {
-            // The applier decides what becomes of this entry.
+            // Only the applier decides what becomes of an entry that cannot be decoded, so assume that it affects all
+            // keys.
             return AllKeys;
         }
     }
 
     /// <summary>
-    /// The end of a lease deletes keys that its entry does not name. A change of rights, an alarm or a compaction may
-    /// turn a result into a refusal. So these affect each read.
+    /// Returns the ranges that a command may write. Some commands count as writing all keys: the end of a lease deletes
+    /// keys that its entry does not name, and a change of rights, an alarm or a compaction may turn the result of any
+    /// read into a refusal.
     /// </summary>
     private static IEnumerable<KeyRange> Of(Command command) =>
         command switch
@@ -40,7 +46,9 @@ internal static class WrittenKeys
             _ => throw new ArgumentException($"unknown command {command}", nameof(command)),
         };
 
-    /// <summary>Which branch runs is not known before the entry is applied.</summary>
+    /// <summary>
+    /// Returns the ranges of both branches, because the branch is chosen only when the entry is applied.
+    /// </summary>
     private static IEnumerable<KeyRange> Of(Transaction transaction) =>
         transaction
             .Success.Concat(transaction.Failure)

@@ -5,10 +5,11 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Replica;
 
-/// <summary>
-/// Opens the sessions of clients (P6), a few at a time. In a full table each opening ends the oldest session (P2).
-/// With thousands under way, a member's new session would end before its first write, again and again.
-/// </summary>
+/// <summary>Opens sessions for clients, in which they number their own writes (rule P6).</summary>
+/// <remarks>
+/// Only a few openings run at a time. When the session table is full, each opening evicts the oldest session (rule P2).
+/// With thousands under way, a member's new session would be evicted before its first write, again and again.
+/// </remarks>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -16,13 +17,16 @@ namespace Loom.Store.Replica;
 )]
 internal sealed class ClientSessions(IRaftNode node, TimeSpan timeout)
 {
-    /// <summary>A hundred servers together stay below the 4,096 places of the table.</summary>
-    private const int MostUnderWay = 32;
+    /// <summary>
+    /// The max number of concurrent openings. A hundred servers together stay below the table's 4,096 sessions.
+    /// </summary>
+    private const int MaxUnderWay = 32;
 
-    private readonly SemaphoreSlim places = new(MostUnderWay);
+    private readonly SemaphoreSlim places = new(MaxUnderWay);
 
     /// <summary>Opens a session that only a holder of the secret can use, and returns its id.</summary>
-    /// <exception cref="LoomException">As for a write. A session that is never used does no harm, so a repeat is safe.</exception>
+    /// <exception cref="LoomException">As for a write. A session that is never used does no harm, so a repeat is
+    /// safe.</exception>
     public async ValueTask<long> OpenAsync(ReadOnlyMemory<byte> secret)
     {
         ClientProposal opening = ClientProposal.Opening(ClientWrite.OwnerOf(secret.Span));
@@ -33,7 +37,7 @@ internal sealed class ClientSessions(IRaftNode node, TimeSpan timeout)
 
         try
         {
-            // With the reserve: a client must be able to delete while the queues are full.
+            // The opening may use the reserve, because a client must be able to delete while the queues are full.
             byte[] noMember = new byte[Envelope.OpenSessionPayloadBytes];
             return (await node.ProposeAsync(new(noMember), isReserved: true, opening).ConfigureAwait(false)).Index;
         }

@@ -8,43 +8,59 @@ using Loom.Store.Model;
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// One attempt of a client at a write in its own session (P6), and what this replica has learnt of it. The session's
-/// owner is the hash of the client's secret. So a reader of the log or of a backup cannot use the session.
+/// One attempt at a write that a client has numbered in its own session, and what this replica has learnt of its
+/// outcome. The client may retry at any replica with the same numbers, and the write is still applied once (rule P6).
 /// </summary>
+/// <remarks>
+/// The session's owner is the hash of a secret of the client. So reading the log or a backup is not enough to use the
+/// session.
+/// </remarks>
 internal sealed class ClientWrite
 {
     private readonly SessionOwner owner;
     private readonly ClientProposal place;
 
-    /// <exception cref="LoomException">InvalidRequest: no client has such a secret, or such numbers.</exception>
+    /// <summary>Creates an attempt from the secret and the numbers that a client has sent.</summary>
+    /// <exception cref="LoomException">InvalidRequest, if the secret or the numbers are malformed.</exception>
     public ClientWrite(ReadOnlySpan<byte> secret, long session, long sequence, long floor)
     {
         owner = OwnerOf(secret);
         place = ClientProposal.At(session, sequence, floor) ?? throw Invalid("the write has no place in its session");
     }
 
-    /// <summary>How the log has decided this number, for all attempts on all replicas. Null: that is not known here.</summary>
+    /// <summary>
+    /// The outcome that the log has given this sequence number, which holds for all attempts at all replicas. It is
+    /// null while this replica does not know the outcome.
+    /// </summary>
     public Outcome? Settled { get; private set; }
 
-    /// <summary>The session has ended, or is not this client's. No attempt of it applies any more.</summary>
+    /// <summary>
+    /// True if the session has ended or belongs to another client. No further attempt in it can be applied.
+    /// </summary>
     public bool HasNoSession { get; private set; }
 
-    /// <exception cref="RaftException">It says what is known of this attempt alone.</exception>
+    /// <summary>
+    /// Proposes the write under the client's numbers, after checking that the client owns the session.
+    /// </summary>
+    /// <exception cref="RaftException">This attempt has failed. That says nothing about the client's other
+    /// attempts.</exception>
     public async ValueTask<ProposalResult> ProposeAsync(IRaftNode node, ProposalBody body, bool isReserved)
     {
         if (node.OwnerOf(place.Id.Session) is null)
         {
-            // A replica that is ahead of this one may have opened it.
+            // The session may have been opened at a replica that is ahead of this one, so catch up first.
             await node.ReadIndexAsync(CancellationToken.None).ConfigureAwait(false);
         }
 
         try
         {
-            // No id is used twice, so the owner cannot change between this check and apply.
-            ProposalResult result =
-                node.OwnerOf(place.Id.Session) == owner
-                    ? await node.ProposeAsync(body, isReserved, place).ConfigureAwait(false)
-                    : throw new RaftException(RaftErrorCode.OutcomeLost, "The session of the client has ended.");
+            // Session ids are never reused, so the owner cannot change between this check and apply.
+            if (node.OwnerOf(place.Id.Session) != owner)
+            {
+                throw new RaftException(RaftErrorCode.OutcomeLost, "The session of the client has ended.");
+            }
+
+            ProposalResult result = await node.ProposeAsync(body, isReserved, place).ConfigureAwait(false);
             Settled = result.Outcome;
             return result;
         }
@@ -56,7 +72,8 @@ internal sealed class ClientWrite
         }
     }
 
-    /// <exception cref="LoomException">InvalidRequest: no client has such a secret.</exception>
+    /// <summary>Returns the session owner that a secret stands for, which is 128 bits of its SHA-256.</summary>
+    /// <exception cref="LoomException">InvalidRequest, if the secret has the wrong length.</exception>
     public static SessionOwner OwnerOf(ReadOnlySpan<byte> secret)
     {
         if (secret.Length != SessionLimits.SecretBytes)

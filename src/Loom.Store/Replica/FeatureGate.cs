@@ -5,26 +5,34 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Replica;
 
-/// <summary>Keeps commands out of the log that a member of an older version cannot read (0030).</summary>
-/// <param name="node">Knows the feature level.</param>
-/// <param name="barrier">Returns when this member knows all that the cluster has committed.</param>
+/// <summary>Keeps commands out of the log that a member of an older version cannot read (decision 0030).</summary>
+/// <param name="node">The node, whose status has the cluster's feature level.</param>
+/// <param name="barrier">A read barrier, which completes when this member knows all that the cluster has
+/// committed.</param>
 internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueTask> barrier)
 {
-    // The level never falls, so it is not looked up again.
+    // The highest level seen so far. The level never falls, so a command up to this level needs no look-up.
     private volatile int reached = FeatureLevel.First;
 
-    /// <summary>Returns if the feature level of the cluster allows the command.</summary>
-    /// <exception cref="LoomException">FeatureNotSupported: it does not. NoQuorum: it is not known.</exception>
-    public ValueTask RequireAsync(Command command, CancellationToken cancellationToken) =>
-        CommandLevel.Of(command) is var level && level <= reached
-            ? ValueTask.CompletedTask
-            : LookUpAsync(level, CommandWriter.Describe(command.Kind), cancellationToken);
+    /// <summary>Completes if the cluster's feature level allows the command, and throws otherwise.</summary>
+    /// <exception cref="LoomException">FeatureNotSupported if the level is too low, or NoQuorum if it cannot be
+    /// confirmed.</exception>
+    public ValueTask RequireAsync(Command command, CancellationToken cancellationToken)
+    {
+        int level = CommandLevel.Of(command);
+        if (level <= reached)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        return LookUpAsync(level, CommandWriter.Describe(command.Kind), cancellationToken);
+    }
 
     private async ValueTask LookUpAsync(int level, string what, CancellationToken cancellationToken)
     {
         if (node.Status.FeatureLevel < level)
         {
-            // The caller may have raised it at another member a moment ago.
+            // The caller may have raised the level at another member a moment ago.
             await barrier(cancellationToken).ConfigureAwait(false);
         }
 

@@ -6,88 +6,94 @@ using Loom.Store.Rules;
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// Renewals on their way to the log, many in one entry: while a caller's entry is under way, what he asks for gathers,
-/// and goes together when it is applied. So a single renewal waits for nothing, and a hundred thousand a second take
-/// some hundred entries. A lease that waits already is not asked for twice. An entry is one caller's: no caller waits
-/// for another one's entry, up to
-/// <see cref="MaxUnderWay"/> of them at a time, then they take turns. An entry that is slow (its message was lost, or
-/// the way is long) is not waited for by what came after it.
-/// Bounded: so many leases in all, and a quarter of that for one caller where there are several; then a new one is
-/// refused.
+/// Batches lease renewals, so that many share one log entry. A single renewal is sent at once, and 100,000 a second
+/// need only some hundred entries.
 /// </summary>
+/// <remarks>
+/// <para>Each caller has its own queue. While an entry of that caller is under way, its further renewals gather, and
+/// are sent together when the entry has been applied. A lease that is already queued is not queued twice. If an entry
+/// is slow, because its message was lost or the leader is far, later renewals do not wait for it.</para>
+/// <para>An entry holds the renewals of one caller only. Callers do not wait for each other until
+/// <see cref="MaxUnderWay"/> entries are under way, and then they take turns.</para>
+/// </remarks>
 /// <param name="propose">Proposes a command.</param>
-/// <param name="maxWaiting">Leases that may wait.</param>
-/// <param name="slow">Time under way after which an entry is not waited for; null: 200 ms.</param>
+/// <param name="maxWaiting">The max number of queued leases, beyond which a renewal is refused. Any caller but the
+/// embedding process may use only a quarter of it.</param>
+/// <param name="slow">The time after which later renewals stop waiting for an entry. The default is 200 ms.</param>
 internal sealed class LeaseRenewals(
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
     int maxWaiting = 65_536,
     TimeSpan? slow = null
 )
 {
-    /// <summary>Entries of all callers that are under way at most.</summary>
+    /// <summary>The max number of entries that are under way, for all callers together.</summary>
     public const int MaxUnderWay = 16;
 
-    private const int MaxOfOne = 4;
+    private const int MaxUnderWayPerCaller = 4;
 
-    /// <summary>Leases in one entry from which on the next is held back a little.</summary>
-    private const int Many = 16;
+    /// <summary>
+    /// After an entry with at least this many leases, the next one waits a moment so that more can gather.
+    /// </summary>
+    private const int LargeBatch = 16;
 
     private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(1);
 
     private readonly long slowMilliseconds = (long)(slow ?? TimeSpan.FromMilliseconds(200)).TotalMilliseconds;
     private readonly Lock gate = new();
-    private readonly Dictionary<ValueTuple<string?>, Line> lines = [];
-    private readonly Queue<Line> turns = new();
+    private readonly Dictionary<ValueTuple<string?>, CallerQueue> queues = [];
+    private readonly Queue<CallerQueue> turns = new();
     private int waiting;
     private int underWay;
 
-    /// <summary>The last entry had several leases. Then the next renewal is likely to be the first of several.</summary>
-    private bool isCrowded;
+    /// <summary>
+    /// True if the last entry had several leases. The next renewal is then likely to be the first of several.
+    /// </summary>
+    private bool wasBatched;
 
-    /// <param name="caller">The user's name; empty: it is not known; null: the embedding process.</param>
-    /// <param name="id">The lease.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Renews a lease, together with the other renewals of the same caller that are waiting.</summary>
+    /// <param name="caller">The user's name. It is empty for an unknown user, and null for the embedding
+    /// process.</param>
+    /// <param name="id">The id of the lease.</param>
+    /// <param name="cancellationToken">Stops the waiting, but not the renewal.</param>
     public Task<LeaseRenewal> RenewAsync(string? caller, long id, CancellationToken cancellationToken)
     {
         Task<LeaseRenewal> response;
-        Line line;
+        CallerQueue queue;
         Batch? starts = null;
         lock (gate)
         {
-            line = LineOf(caller);
-            if (!line.Waiting.TryGetValue(id, out TaskCompletionSource<LeaseRenewal>? source))
+            queue = QueueOf(caller);
+            if (!queue.Waiting.TryGetValue(id, out TaskCompletionSource<LeaseRenewal>? source))
             {
                 int limit = caller is null ? maxWaiting : maxWaiting / 4;
-                if (waiting >= maxWaiting || line.Waiting.Count >= limit)
+                if (waiting >= maxWaiting || queue.Waiting.Count >= limit)
                 {
-                    Forget(line);
+                    Forget(queue);
                     throw NodeErrors.TooManyRenewals(limit);
                 }
 
-                line.Waiting.Add(
-                    id,
-                    source = new TaskCompletionSource<LeaseRenewal>(TaskCreationOptions.RunContinuationsAsynchronously)
-                );
+                source = new TaskCompletionSource<LeaseRenewal>(TaskCreationOptions.RunContinuationsAsynchronously);
+                queue.Waiting.Add(id, source);
                 waiting++;
             }
 
             response = source.Task;
             if (
-                line.UnderWay > 0
-                && (line.UnderWay == MaxOfOne || Environment.TickCount64 - line.Since < slowMilliseconds)
+                queue.UnderWay > 0
+                && (queue.UnderWay == MaxUnderWayPerCaller || Environment.TickCount64 - queue.Since < slowMilliseconds)
             )
             {
-                // It goes with the next one.
+                // The renewal goes with this caller's next entry.
             }
             else if (underWay < MaxUnderWay)
             {
                 underWay++;
-                starts = isCrowded ? Gather(line) : Take(line);
+                starts = wasBatched ? Gather(queue) : Take(queue);
             }
-            else if (!line.IsInTurn)
+            else if (!queue.IsInTurn)
             {
-                line.IsInTurn = true;
-                turns.Enqueue(line);
+                queue.IsInTurn = true;
+                turns.Enqueue(queue);
             }
         }
 
@@ -100,23 +106,24 @@ internal sealed class LeaseRenewals(
     }
 
     /// <summary>
-    /// Keeps the line's place, and sends behind the work that the thread pool has queued. That work brings the other
-    /// renewals of the same packet. They would otherwise wait for two entries.
+    /// Counts an entry of this caller as under way, but sends it only after the work that the thread pool has already
+    /// queued. That work brings the other renewals of the same packet, which would otherwise wait for two entries.
     /// </summary>
-    /// <returns>Null: the caller has nothing to send.</returns>
-    private Batch? Gather(Line line)
+    /// <returns>Always null, because the calling thread has nothing to send.</returns>
+    private Batch? Gather(CallerQueue queue)
     {
-        line.Begin();
-        _ = ThreadPool.UnsafeQueueUserWorkItem(held => _ = SendAsync(Next(held)), line, preferLocal: false);
+        queue.Begin();
+        _ = ThreadPool.UnsafeQueueUserWorkItem(held => _ = SendAsync(Next(held)), queue, preferLocal: false);
         return null;
     }
 
     /// <summary>
-    /// Sends a batch, then what waits by then, until nothing does. Never throws: the callers that wait get the error.
+    /// Sends a batch, and then whatever has queued meanwhile, until nothing is left. It never throws: errors go to the
+    /// waiting callers.
     /// </summary>
     private async Task SendAsync(Batch? first)
     {
-        for (Batch? batch = first; batch is not null; batch = Next(batch.Line))
+        for (Batch? batch = first; batch is not null; batch = Next(batch.Queue))
         {
             long[] ids = [.. batch.Leases.Keys];
             try
@@ -135,7 +142,7 @@ internal sealed class LeaseRenewals(
                         );
                 }
             }
-            // Every error goes to the callers: this task is not awaited.
+            // This task is not awaited, so every error must go to the callers.
             catch (Exception exception)
             {
                 foreach (TaskCompletionSource<LeaseRenewal> source in batch.Leases.Values)
@@ -147,41 +154,42 @@ internal sealed class LeaseRenewals(
                 }
             }
 
-            // Many at a time are many the next time, too: an entry costs as much as hundreds of renewals, and what
-            // gathers shares one.
-            if (ids.Length >= Many)
+            // A large batch is usually followed by another. An entry costs as much as hundreds of renewals, so a short
+            // wait for more of them pays off.
+            if (ids.Length >= LargeBatch)
             {
                 await Task.Delay(Gathering).ConfigureAwait(false);
             }
         }
     }
 
-    private Line LineOf(string? caller)
+    private CallerQueue QueueOf(string? caller)
     {
-        if (!lines.TryGetValue(new(caller), out Line? line))
+        if (!queues.TryGetValue(new(caller), out CallerQueue? queue))
         {
-            lines.Add(new(caller), line = new Line(caller));
+            queue = new CallerQueue(caller);
+            queues.Add(new(caller), queue);
         }
 
-        return line;
+        return queue;
     }
 
     /// <summary>
-    /// An entry of a line has been applied: the next batch, of the line whose turn it is; null: nothing waits, and this
-    /// sender ends.
+    /// Notes that an entry of a queue has finished, and returns the batch of the caller whose turn is next. Returns
+    /// null if nothing is waiting, which ends the sending task.
     /// </summary>
-    private Batch? Next(Line line)
+    private Batch? Next(CallerQueue queue)
     {
         lock (gate)
         {
-            line.UnderWay--;
-            if (line.Waiting.Count > 0 && !line.IsInTurn)
+            queue.UnderWay--;
+            if (queue.Waiting.Count > 0 && !queue.IsInTurn)
             {
-                line.IsInTurn = true;
-                turns.Enqueue(line);
+                queue.IsInTurn = true;
+                turns.Enqueue(queue);
             }
-            Forget(line);
-            while (turns.TryDequeue(out Line? next))
+            Forget(queue);
+            while (turns.TryDequeue(out CallerQueue? next))
             {
                 next.IsInTurn = false;
                 if (next.Waiting.Count > 0)
@@ -195,45 +203,46 @@ internal sealed class LeaseRenewals(
         }
     }
 
-    private void Forget(Line line)
+    private void Forget(CallerQueue queue)
     {
-        if (line.UnderWay == 0 && line.Waiting.Count == 0)
+        if (queue.UnderWay == 0 && queue.Waiting.Count == 0)
         {
-            lines.Remove(new(line.Caller));
+            queues.Remove(new(queue.Caller));
         }
     }
 
-    /// <summary>What waits in a line, the lowest ids first, as many as one entry may hold.</summary>
-    private Batch Take(Line line)
+    /// <summary>Takes as many leases out of a queue as one entry may hold, the lowest ids first.</summary>
+    private Batch Take(CallerQueue queue)
     {
-        SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> batch = line.Waiting;
+        SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> batch = queue.Waiting;
         if (batch.Count <= CommandLimits.MaxLeases)
         {
-            line.Waiting = [];
+            queue.Waiting = [];
         }
         else
         {
             batch = [];
-            foreach ((long id, TaskCompletionSource<LeaseRenewal> source) in line.Waiting.Take(CommandLimits.MaxLeases))
+            foreach ((long id, TaskCompletionSource<LeaseRenewal> source) in queue.Waiting.Take(CommandLimits.MaxLeases))
             {
                 batch.Add(id, source);
             }
 
             foreach (long id in batch.Keys)
             {
-                line.Waiting.Remove(id);
+                queue.Waiting.Remove(id);
             }
         }
 
         waiting -= batch.Count;
-        isCrowded = batch.Count > 1;
-        line.Begin();
-        return new Batch(line, batch);
+        wasBatched = batch.Count > 1;
+        queue.Begin();
+        return new Batch(queue, batch);
     }
 
     /// <summary>
-    /// A retry of the node's that met its own first application has lost the response (P2). To renew once more does no
-    /// harm, and has one.
+    /// Proposes the renewals, and repeats them if the response is lost. That happens when Raft's own retry finds that
+    /// the first attempt was applied, because a session keeps only the outcome (rule P2). Renewing once more is
+    /// harmless.
     /// </summary>
     private async ValueTask<RenewResult> ProposeAsync(LeaseRenewCommand command)
     {
@@ -255,8 +264,8 @@ internal sealed class LeaseRenewals(
         }
     }
 
-    /// <summary>What one caller waits for. There is one while something waits or is under way.</summary>
-    private sealed class Line(string? caller)
+    /// <summary>The queued renewals of one caller. The object exists only while some are queued or under way.</summary>
+    private sealed class CallerQueue(string? caller)
     {
         public string? Caller => caller;
 
@@ -264,7 +273,7 @@ internal sealed class LeaseRenewals(
 
         public int UnderWay { get; set; }
 
-        /// <summary>When its newest entry went.</summary>
+        /// <summary>The tick count, in milliseconds, at which the caller's newest entry was sent.</summary>
         public long Since { get; private set; }
 
         public bool IsInTurn { get; set; }
@@ -276,5 +285,5 @@ internal sealed class LeaseRenewals(
         }
     }
 
-    private sealed record Batch(Line Line, SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> Leases);
+    private sealed record Batch(CallerQueue Queue, SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> Leases);
 }

@@ -14,24 +14,56 @@ using Loom.Store.Watch;
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// What a call asks of the replica: <see cref="Check"/>, <see cref="ProposeAsync(Command, CancellationToken)"/> and <c>WaitAsync</c>. Faults
-/// of the node become exceptions here, with what to do in the message.
+/// The way from a caller into Raft: <c>ProposeAsync</c> takes a write to the log, and <c>WaitAsync</c> holds a read
+/// until the local state is fresh enough. Errors of Raft are translated here into exceptions whose message says what to
+/// do.
 /// </summary>
+/// <remarks>
+/// <para><b>A write.</b> Whatever reaches the log costs every member a flush, and cannot be taken back. So a write that
+/// is too expensive, or that would fail anyway, is refused here first. It passes these steps:</para>
+/// <list type="bullet">
+/// <item><see cref="Check"/> tests the form of the command. The caller's rights are checked next, by
+/// <c>CallerAccess</c>.</item>
+/// <item><c>ProposeAsync</c> bounds the work and the response, and lets the write wait for a turn or for stored
+/// values.</item>
+/// <item><see cref="AdmitAsync"/> checks disk space, memory, the quota and the alarms.</item>
+/// <item><see cref="ProposeCheckedAsync"/> has <see cref="Send"/> encode the command and hand it to Raft, and waits
+/// until this replica has applied it. Raft retries a lost proposal and applies it only once (rule P1).</item>
+/// </list>
+/// <para>These checks see only the local state, which may be stale. The decision that counts is made later by
+/// <see cref="StoreMachine"/>, on every member, when the entry is applied.</para>
+/// <para><b>A read.</b> Every read is served from the local state, by <see cref="LocalReads"/>. The consistency only
+/// decides how long the read waits before that. A linearizable read must see every write that was acknowledged before
+/// it started. So it passes a <i>read barrier</i>: it asks the leader for a read index, and waits until this replica
+/// has applied that index (rule R1). A member that holds a read lease need not ask. It waits only for those writes that
+/// it has already received and that may change the keys of the read (rule G7).</para>
+/// </remarks>
 internal sealed partial class StoreReplica
 {
     private volatile bool hasCaughtUp;
     private volatile LeasedKeys leasedKeys = new("");
 
-    /// <summary>What was committed before this replica began is applied here.</summary>
+    /// <summary>
+    /// True once a read barrier has passed, so that this replica has applied all that was committed before it started.
+    /// </summary>
     public bool HasCaughtUp => hasCaughtUp;
 
-    /// <summary>The log's index up to which this replica has applied.</summary>
+    /// <summary>The index of the last log entry that this replica has applied.</summary>
     public long AppliedIndex => node.Status.AppliedIndex;
 
-    /// <summary>The cluster time of the newest entry that this replica has, in ns (T5).</summary>
-    public long LogTime => node.Status is var raft ? Math.Max(raft.LogTime, raft.ClusterTime) : 0;
+    /// <summary>The cluster time of the newest entry that this replica has, in nanoseconds (rule T5).</summary>
+    public long LogTime
+    {
+        get
+        {
+            RaftNodeStatus raft = node.Status;
+            return Math.Max(raft.LogTime, raft.ClusterTime);
+        }
+    }
 
-    /// <summary>The token with this digest, which is used now; null: there is none, or its time is over.</summary>
+    /// <summary>
+    /// Looks up a login token by its digest and records the use. Returns null if the token is unknown or has expired.
+    /// </summary>
     public KnownToken? UseToken(ReadOnlyMemory<byte> digest) =>
         Machine.Tokens.Use(
             digest,
@@ -39,7 +71,9 @@ internal sealed partial class StoreReplica
             (long)Options.AuthTokenTimeToLive.TotalMilliseconds
         );
 
-    /// <summary>Refuses a command that can never work, and every command once the replica is closed.</summary>
+    /// <summary>
+    /// Throws if the command is malformed, so that it could never succeed, or if the replica is closed.
+    /// </summary>
     public void Check(Command command)
     {
         ThrowIfClosed();
@@ -49,11 +83,20 @@ internal sealed partial class StoreReplica
         }
     }
 
-    /// <summary>Proposes a command that was checked and permitted, if there is space and no alarm stops it.</summary>
+    /// <summary>
+    /// Proposes a command, and returns its result once this replica has applied it. The caller must have checked the
+    /// command's form and the user's rights.
+    /// </summary>
+    /// <exception cref="LoomException">The command was refused, for example for lack of space or by an alarm, or its
+    /// outcome is unknown.</exception>
     public ValueTask<ProposalResult> ProposeAsync(Command command, CancellationToken cancellationToken) =>
         ProposeAsync(command, null, cancellationToken);
 
-    /// <summary>As above. With <paramref name="write"/>, it is proposed in the session of a client.</summary>
+    /// <summary>Proposes a command, and returns its result once this replica has applied it.</summary>
+    /// <param name="command">A command whose form and rights have been checked.</param>
+    /// <param name="write">The session and sequence number that a client has given the write, or null to use this
+    /// member's session.</param>
+    /// <param name="cancellationToken">Stops the waiting. A write that was already sent may still be applied.</param>
     public ValueTask<ProposalResult> ProposeAsync(
         Command command,
         ClientWrite? write,
@@ -66,13 +109,14 @@ internal sealed partial class StoreReplica
             throw NodeErrors.RequestTooExpensive(RequestWork.MaxKeys, RequestWork.MaxBytes);
         }
 
-        if (
-            WriteResponseSize.MostOf(command) is > 0 and long most
-            && WriteResponseSize.Weigh(command, Machine.Current.View) is var bytes
-            && bytes > most
-        )
+        long maxResponseBytes = WriteResponseSize.MostOf(command);
+        if (maxResponseBytes > 0)
         {
-            throw NodeErrors.ResponseTooLarge(bytes, most);
+            long responseBytes = WriteResponseSize.Weigh(command, Machine.Current.View);
+            if (responseBytes > maxResponseBytes)
+            {
+                throw NodeErrors.ResponseTooLarge(responseBytes, maxResponseBytes);
+            }
         }
 
         if (command is TransactionCommand { Transaction.Turn: { IsJoin: true } join })
@@ -80,13 +124,21 @@ internal sealed partial class StoreReplica
             return JoinTurnsAsync(command, join, write, cancellationToken);
         }
 
+        // If another process has its turn at these keys, this write waits so as not to make it conflict (rule X5).
         Task? turn = Machine.Turns.HoldBack(command, cancellationToken);
-        return turn is not null || CommandWriter.ReadsValues(command)
-            ? ProposeIfReadableAsync(command, write, turn ?? Task.CompletedTask, cancellationToken)
-            : AdmitAsync(command, write, cancellationToken);
+        if (turn is not null || CommandWriter.ReadsValues(command))
+        {
+            return ProposeIfReadableAsync(command, write, turn ?? Task.CompletedTask, cancellationToken);
+        }
+
+        return AdmitAsync(command, write, cancellationToken);
     }
 
-    /// <summary>An entry that needs a lost value would stop every member's applier. So it must not reach the log (S9).</summary>
+    /// <summary>
+    /// Waits for the turn that holds the write back, reads the stored values on which its outcome depends, and then
+    /// admits it. An entry that needs a lost value would stop the applier of every member, so it must fail here and
+    /// never reach the log (rule S9).
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ProposalResult> ProposeIfReadableAsync(
         Command command,
@@ -100,6 +152,10 @@ internal sealed partial class StoreReplica
         return await AdmitAsync(command, write, cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Proposes a command at once if there is space and no alarm or import stops it, which is the usual case. Otherwise
+    /// it takes the slow path, which may still make room.
+    /// </summary>
     private ValueTask<ProposalResult> AdmitAsync(
         Command command,
         ClientWrite? write,
@@ -110,12 +166,19 @@ internal sealed partial class StoreReplica
         long reserve = command is TransactionCommand { Transaction: var own }
             ? Backlog.ReserveFor(own, maintenance.QuotaBytes)
             : 0;
-        return (cost == 0 || HasSpace(cost + reserve)) && Stops(command) == 0
-            ? ProposeCheckedAsync(command, write, cancellationToken)
-            : ProposeIfAdmittedAsync(command, write, cost, reserve, cancellationToken);
+        bool fits = cost == 0 || HasSpace(cost + reserve);
+        if (fits && Stops(command) == 0)
+        {
+            return ProposeCheckedAsync(command, write, cancellationToken);
+        }
+
+        return ProposeIfAdmittedAsync(command, write, cost, reserve, cancellationToken);
     }
 
-    /// <summary>There is no space, or an alarm: that may end, and else the caller is told.</summary>
+    /// <summary>
+    /// The slow path of <see cref="AdmitAsync"/>: tries to make room, and checks that an alarm is still active. It
+    /// proposes the command if the obstacle has gone, and otherwise throws.
+    /// </summary>
     private async ValueTask<ProposalResult> ProposeIfAdmittedAsync(
         Command command,
         ClientWrite? write,
@@ -131,8 +194,8 @@ internal sealed partial class StoreReplica
 
         if (Stops(command) != 0)
         {
-            // It may have been disarmed where the caller comes from: asked through the quorum, which costs the log
-            // nothing, the response is as good as that of an entry.
+            // The caller may have disarmed the alarm at another member a moment ago. After a read barrier our answer is
+            // as reliable as that of apply, and the barrier costs no log entry.
             await WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             LoomErrorCode stop = Stops(command);
             if (stop != 0)
@@ -144,11 +207,16 @@ internal sealed partial class StoreReplica
         return await ProposeCheckedAsync(command, write, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Waits until a local read of the whole state gives what the consistency promises. To be awaited once.</summary>
+    /// <summary>
+    /// Waits until a local read of any part of the state has the given consistency. Await the result only once.
+    /// </summary>
     public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken) =>
         WaitAsync(consistency, default, cancellationToken);
 
-    /// <summary>Waits until a local read of these keys gives what the consistency promises. To be awaited once.</summary>
+    /// <summary>
+    /// Waits until a local read of the keys in <paramref name="scope"/> has the given consistency. Await the result
+    /// only once.
+    /// </summary>
     public ValueTask WaitAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
         ThrowIfClosed();
@@ -164,9 +232,13 @@ internal sealed partial class StoreReplica
                 : WaitForRevisionAsync(consistency.MinimumRevision.Number, cancellationToken);
         }
 
-        scope = consistency.Scope is { } ranges ? new ReadScope(ranges) : scope;
+        if (consistency.Scope is { } ranges)
+        {
+            scope = new ReadScope(ranges);
+        }
 
-        // A lease may name no entry for these keys while this replica still lacks others. Only a barrier shows it whole.
+        // A new replica uses no lease until it has passed one barrier. The lease may show no pending write to these
+        // keys while the replica still lacks other entries, and only a barrier proves that its state is complete.
         if (TakeReadLease(scope) is not { } lease || !hasCaughtUp || cancellationToken.IsCancellationRequested)
         {
             metrics?.Reads.Add(ReadPath.Leader);
@@ -174,13 +246,19 @@ internal sealed partial class StoreReplica
         }
 
         long index = scope.IndexBy(lease);
-        metrics?.Reads.Add(index == 0 ? ReadPath.Lease : ReadPath.LeaseAfterWait);
-        return index == 0 ? ValueTask.CompletedTask : BarrierAsync(lease, index, cancellationToken);
+        if (index == 0)
+        {
+            metrics?.Reads.Add(ReadPath.Lease);
+            return ValueTask.CompletedTask;
+        }
+
+        metrics?.Reads.Add(ReadPath.LeaseAfterWait);
+        return BarrierAsync(lease, index, cancellationToken);
     }
 
     /// <summary>
-    /// A barrier through the leader, which asks for no read lease. A health check uses it, so that an idle member
-    /// slows no write.
+    /// Passes a read barrier through the leader, and never asks for a read lease. Writes wait for each holder of a
+    /// lease, so health checks use this method to keep an idle member from slowing writes.
     /// </summary>
     public ValueTask ConfirmAsync(CancellationToken cancellationToken)
     {
@@ -188,7 +266,10 @@ internal sealed partial class StoreReplica
         return BarrierAsync(lease: null, 0, cancellationToken);
     }
 
-    /// <summary>Records in the replicated state that another member holds writes which the cluster has lost (E16).</summary>
+    /// <summary>
+    /// Raises the alarm LOSTWRITES, which records that another member holds acknowledged writes that the cluster has
+    /// lost (rule E16).
+    /// </summary>
     public async Task RaiseLostWritesAsync(MemberId holder, CancellationToken cancellationToken)
     {
         if (holder != node.Status.MemberId)
@@ -225,10 +306,11 @@ internal sealed partial class StoreReplica
         }
     }
 
-    /// <summary>The state as it is now, for a backup.</summary>
+    /// <summary>Captures a snapshot of the current state, for a backup.</summary>
     public async ValueTask<RaftSnapshot> CaptureAsync(CancellationToken cancellationToken)
     {
-        // A state that was found to differ is no backup (S5), nor is one that is still to come (S4).
+        // This throws if the state is unfit for a backup: it differs from that of the majority (rule S5), it has not
+        // arrived yet (rule S4), or it is half imported.
         _ = Machine.ServingKeys;
         try
         {
@@ -241,8 +323,9 @@ internal sealed partial class StoreReplica
     }
 
     /// <summary>
-    /// Returns the lease that may serve this read, or null. The prefixes may change at any moment, so the node gives only
-    /// a lease for exactly those against which the read was checked (G9).
+    /// Returns the read lease that may serve this read, or null if there is none. Leases may be limited to key
+    /// prefixes, and those can change at any moment. So the node returns a lease only if it is for exactly the prefixes
+    /// against which the read was checked (rule G9).
     /// </summary>
     private ReadLease? TakeReadLease(ReadScope scope)
     {
@@ -257,14 +340,23 @@ internal sealed partial class StoreReplica
         return scope.IsWithin(leased) ? node.TakeReadLease(prefixes) : null;
     }
 
+    /// <summary>
+    /// Waits until this replica has applied all that a linearizable read must see. Without a lease, the leader names
+    /// that index. With a lease, it is <paramref name="index"/>.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask BarrierAsync(ReadLease? lease, long index, CancellationToken cancellationToken)
     {
         try
         {
-            _ = lease is null
-                ? await node.ReadIndexAsync(cancellationToken).ConfigureAwait(false)
-                : await node.WaitForAsync(lease, index, cancellationToken).ConfigureAwait(false);
+            if (lease is null)
+            {
+                await node.ReadIndexAsync(cancellationToken).ConfigureAwait(false);
+            }
+            else
+            {
+                await node.WaitForAsync(lease, index, cancellationToken).ConfigureAwait(false);
+            }
         }
         catch (RaftException exception)
         {
@@ -273,25 +365,35 @@ internal sealed partial class StoreReplica
 
         if (!hasCaughtUp)
         {
-            // It holds all that was committed, so it has a state, also while it is still a learner.
+            // The replica now has all that was committed, so it has a state to serve, even if it is still a learner.
             Machine.HasState = null;
             hasCaughtUp = true;
         }
     }
 
-    /// <summary>The usual advice without a quorum is for a member. An observer knows what the members have told it.</summary>
+    /// <summary>
+    /// Turns an error of Raft into the exception for the caller. The usual advice for a missing quorum is meant for a
+    /// member, so an observer reports instead what the members have told it.
+    /// </summary>
     private Exception Translate(RaftException exception, bool isWrite, CancellationToken cancellationToken) =>
         exception.Code == RaftErrorCode.NoQuorum
         && node.Status is { IsObserver: true, ClusterId: not 0, Problem: { } problem }
             ? NodeErrors.NoSource(problem, exception, isWrite)
             : NodeErrors.Translate(exception, isWrite, cancellationToken);
 
-    private LoomErrorCode Stops(Command command) =>
-        AlarmRule.Stops(Machine.Current.Alarms, command) is not 0 and var alarm
-            ? alarm
-            : ImportRule.Stops(Machine.Current.Import, command);
+    /// <summary>
+    /// Returns the code with which an active alarm or a running import refuses the command, or 0 if neither does.
+    /// </summary>
+    private LoomErrorCode Stops(Command command)
+    {
+        LoomErrorCode byAlarm = AlarmRule.Stops(Machine.Current.Alarms, command);
+        return byAlarm != 0 ? byAlarm : ImportRule.Stops(Machine.Current.Import, command);
+    }
 
-    /// <summary>The code NoSpace has several causes, and this member knows which one it is.</summary>
+    /// <summary>
+    /// Creates the exception for a refusal. NoSpace has several causes, so this member looks at its alarms to name the
+    /// right one.
+    /// </summary>
     private LoomException RefusalOf(LoomErrorCode code)
     {
         Alarm[] alarms =
@@ -311,9 +413,12 @@ internal sealed partial class StoreReplica
         maintenance.Refusal is null && !maintenance.LacksMemory && maintenance.FitsQuota(cost);
 
     /// <summary>
-    /// Before the log gets longer by a put (S6): the disks, then the quota. An alarm stops it in apply all the same,
-    /// wherever it was proposed (T4).
+    /// Throws unless the disks, the memory and the quota all have room for a write (rule S6). If the quota is full, it
+    /// first tries to make room by compaction, and raises the alarm NOSPACE if that fails. Apply then refuses such
+    /// writes wherever they were proposed (rule T4).
     /// </summary>
+    /// <param name="cost">The bytes by which the write may enlarge the state.</param>
+    /// <param name="reserve">The bytes of the quota that the write must leave free (see <c>Backlog</c>).</param>
     private async ValueTask RequireSpaceAsync(long cost, long reserve)
     {
         if (maintenance.Refusal is { } refusal)
@@ -331,7 +436,7 @@ internal sealed partial class StoreReplica
             && !await maintenance.MakeRoomAsync(cost + reserve).ConfigureAwait(false)
         )
         {
-            // An alarm would also stop the writes that drain the backlog.
+            // Only the reserve is reached, so we raise no alarm. It would also stop the writes that drain the backlog.
             if (reserve > 0)
             {
                 throw Backlog.NoRoom(Machine.Current.Sizes.InUseBytes, maintenance.QuotaBytes);
@@ -342,6 +447,10 @@ internal sealed partial class StoreReplica
         }
     }
 
+    /// <summary>
+    /// Proposes a command without asking for space, waits until it is applied here, and records metrics and a trace. If
+    /// apply has refused the command, the refusal is thrown.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ProposalResult> ProposeCheckedAsync(
         Command command,
@@ -354,7 +463,7 @@ internal sealed partial class StoreReplica
 
         using Activity? activity = StoreTelemetry.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
-        long began = metrics is null ? 0 : time.GetTimestamp();
+        long started = metrics is null ? 0 : time.GetTimestamp();
         ProposalResult response;
         int bytes = 0;
         try
@@ -369,20 +478,36 @@ internal sealed partial class StoreReplica
             throw Translate(exception, isWrite: true, cancellationToken);
         }
 
-        if (began != 0)
+        if (started != 0)
         {
-            metrics!.Written(time.GetElapsedTime(began));
+            metrics!.Written(time.GetElapsedTime(started));
         }
 
         Observer?.Written(command, bytes, response, activity);
-        return response.Outcome.Code != 0 ? throw RefusalOf((LoomErrorCode)response.Outcome.Code)
-            : response.Result is LoomException damage ? throw NodeErrors.ResponseDamaged(damage)
-            : response;
+        if (response.Outcome.Code != 0)
+        {
+            throw RefusalOf((LoomErrorCode)response.Outcome.Code);
+        }
+
+        // The write was applied, but its response needs a record that is damaged on this member.
+        if (response.Result is LoomException damage)
+        {
+            throw NodeErrors.ResponseDamaged(damage);
+        }
+
+        return response;
     }
 
-    /// <summary>The date of the cluster in milliseconds since 1970, or 0 if this member does not know it yet (T6).</summary>
+    /// <summary>
+    /// Returns the date that the members agree on, in milliseconds since 1970, or 0 if this member does not know it yet
+    /// (rule T6).
+    /// </summary>
     private long AgreedDate() => StoreTime.IsAgreed(Time) ? Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
 
+    /// <summary>
+    /// Encodes a command and hands it to Raft. If possible, the write shares a log entry with other writes that are
+    /// waiting (rule P7).
+    /// </summary>
     private ValueTask<ProposalResult> Send(
         Command command,
         ClientWrite? write,
@@ -391,18 +516,20 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
+        // A command that needs no space, such as a delete, is admitted from a reserve when all else is full (rule S6).
         bool isReserved = SpaceCost.Of(command) == 0;
         long date = AgreedDate();
         ReadOnlySpan<byte> payload = CommandWriter.Write(command, date);
         bytes = payload.Length - (date > 0 ? CommandWriter.DateBytes : 0);
 
-        // The limit is for callers. A small one must not keep leases from ending.
+        // The size limit is meant for callers. A small limit must not keep leases from expiring.
         if (bytes > Options.MaxRequestBytes && command is not LeaseExpireCommand)
         {
             throw NodeErrors.TooLarge(bytes, Options.MaxRequestBytes);
         }
 
-        // The audit feed numbers the transactions of a group as it does the writes of a shared entry.
+        // A group needs its own entry, because the audit feed numbers its transactions in the same way as the writes of
+        // a shared entry.
         bool isGroup = command is TransactionCommand { Transaction.IsGroup: true };
         if (write is null && !isGroup && CommandWriter.MayShare(payload))
         {
@@ -410,16 +537,22 @@ internal sealed partial class StoreReplica
         }
 
         ProposalBody body = new(payload) { History = history };
-        return write?.ProposeAsync(node, body, isReserved) ?? node.ProposeAsync(body, isReserved, cancellationToken);
+        if (write is not null)
+        {
+            return write.ProposeAsync(node, body, isReserved);
+        }
+
+        return node.ProposeAsync(body, isReserved, cancellationToken);
     }
 
+    /// <summary>Waits until this replica has published a revision, but no longer than the request timeout.</summary>
     private async ValueTask WaitForRevisionAsync(long revision, CancellationToken cancellationToken)
     {
         StoreHistory history = Machine.History;
         RevisionWait wait = Machine.Waiters.Wait(revision) ?? throw NodeErrors.TooManyWaiters(RevisionWaiters.Limit);
         try
         {
-            // It may have been published between the two looks, and then nothing releases this wait.
+            // Check again. If the revision was published just before we registered, nothing would release this wait.
             if (Machine.Revision < revision)
             {
                 await wait.Task.WaitAsync(Options.RequestTimeout, cancellationToken).ConfigureAwait(false);

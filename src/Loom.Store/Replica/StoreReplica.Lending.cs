@@ -2,14 +2,15 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Replica;
 
-// For the package Loom.Testing, in which several processes of a test share one replica.
+// This part serves the package Loom.Testing, in which several simulated processes of a test share one replica.
 internal sealed partial class StoreReplica
 {
     private bool isLent;
 
     /// <summary>
-    /// The same replica for a caller with a clock of its own. Disposing of it refuses that caller's further calls, and
-    /// closes nothing. The lender disposes of it before it closes the replica.
+    /// Returns a handle to the same replica for a caller that has its own clock. Disposing of the handle only refuses
+    /// that caller's further calls, and closes nothing. The lender must dispose of the handle before it closes the
+    /// replica.
     /// </summary>
     public StoreReplica Lend(TimeProvider clock)
     {
@@ -25,6 +26,6 @@ internal sealed partial class StoreReplica
         return lent;
     }
 
-    /// <summary>Ends the use of a replica that was lent, at once.</summary>
+    /// <summary>Makes a handle from <see cref="Lend"/> refuse all further calls at once.</summary>
     public void TakeBack() => Volatile.Write(ref disposed, 1);
 }

@@ -4,7 +4,10 @@ namespace Loom.Store.Replica;
 
 internal sealed partial class StoreReplica
 {
-    /// <summary>The subscriptions that this replica has. It needs no quorum, and is empty while the replica cannot be read.</summary>
+    /// <summary>
+    /// Returns a report on each subscription in the local state. It needs no quorum, and the list is empty while the
+    /// replica cannot be read.
+    /// </summary>
     public IReadOnlyList<SubscriptionReport> Subscriptions()
     {
         try
@@ -13,7 +16,7 @@ internal sealed partial class StoreReplica
         }
         catch (LoomException)
         {
-            // Other metrics and findings say why, and must still be given.
+            // The caller's other metrics and findings must still be reported, and they name the cause.
             return [];
         }
 

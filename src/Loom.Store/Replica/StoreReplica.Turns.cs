@@ -4,10 +4,14 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Replica;
 
-// A process joins the queue of turns by a log entry, and then waits here for those that are ahead of it (X5).
+// Processes that change the same keys take turns (rule X5). A process joins the queue by a log entry, and then waits
+// here for those that are ahead of it.
 internal sealed partial class StoreReplica
 {
-    /// <summary>Its result is as <see cref="TurnRequest"/> describes it.</summary>
+    /// <summary>
+    /// Joins the queue of turns if that is needed, and waits for the turn. <see cref="TurnRequest"/> describes the
+    /// result.
+    /// </summary>
     private async ValueTask<ProposalResult> JoinTurnsAsync(
         Command join,
         TurnRequest request,
@@ -24,7 +28,7 @@ internal sealed partial class StoreReplica
 
         bool isFirst = await Machine.Turns.AwaitTurnAsync(request.Ticket, cancellationToken).ConfigureAwait(false);
 
-        // A client reads at least this revision next, and so sees what the process before it has written.
+        // A client's next read waits for this revision, so that it sees what the previous process has written.
         TransactionResult result = new()
         {
             Revision = new Revision(Machine.Revision),

@@ -15,9 +15,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// The replica in this process, which all callers share: the node, its state, the tasks, reads and watches. Here it is
-/// put together and closed; the other part has what a call asks of it. Who calls is checked in the layer above.
+/// The replica in this process, which all callers share. It joins the Raft node, the state machine, the background
+/// tasks, the reads and the watches.
 /// </summary>
+/// <remarks>
+/// This file creates those parts and closes them. StoreReplica.Calls.cs has the way of a write and of a read. The
+/// replica does not know who calls: <c>CallerAccess</c>, in the layer above, checks that.
+/// </remarks>
 internal sealed partial class StoreReplica : IAsyncDisposable
 {
     private static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(2);
@@ -34,12 +38,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private int disposed;
     private volatile bool isClosed;
 
-    /// <param name="node">The member of the cluster.</param>
-    /// <param name="machine">Its state.</param>
-    /// <param name="options">Copied and checked by the caller.</param>
-    /// <param name="freeDiskBytes">Free bytes of the data directory's file system; null: nothing is on a disk.</param>
-    /// <param name="time">The clock of what is done by time; null: the system's.</param>
-    /// <param name="metrics">Told of writes, and disposed of with the replica; null: nothing is measured.</param>
+    /// <summary>Puts the replica together, and starts its background tasks.</summary>
+    /// <param name="node">The Raft member or observer.</param>
+    /// <param name="machine">The state machine to which that node applies its entries.</param>
+    /// <param name="options">A copy of the options, which the caller has validated.</param>
+    /// <param name="freeDiskBytes">Returns the free bytes on the disk of the data directory. Null if the store is in
+    /// memory.</param>
+    /// <param name="time">The clock for timed work, or null for the system's clock.</param>
+    /// <param name="metrics">Records the writes, and is disposed of with the replica. Null if nothing is
+    /// measured.</param>
     public StoreReplica(
         IRaftNode node,
         LoomStateMachine machine,
@@ -52,7 +59,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         this.node = node;
         this.metrics = metrics;
         Time = time ?? (node is RaftNode real ? new StoreTime(() => real.Date) : TimeProvider.System);
-        this.time = time ??= TimeProvider.System;
+        time ??= TimeProvider.System;
+        this.time = time;
         features = new FeatureGate(node, ConfirmAsync);
         Machine = machine;
         Options = options;
@@ -88,42 +96,57 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         WriteHistory = metrics is null ? null : new WriteHistory(metrics.Times, time);
     }
 
-    /// <summary>Reads the token of the cluster from the member; null: the options have it.</summary>
+    /// <summary>
+    /// Reads the cluster's token from the member. It is null if the token in the options is to be used.
+    /// </summary>
     public Func<string>? ClusterToken { get; init; }
 
-    /// <summary>Told of writes, and closed with the replica; null: there are no reports.</summary>
+    /// <summary>
+    /// Is told of each write, for reports and traces, and closes with the replica. It is null if there are no reports.
+    /// </summary>
     public WriteObserver? Observer { get; init; }
 
-    /// <summary>The state.</summary>
+    /// <summary>The state machine, which holds the replicated state.</summary>
     public LoomStateMachine Machine { get; }
 
-    /// <summary>They stay as they were at the start.</summary>
+    /// <summary>
+    /// The options as they were at the start. Later changes of the cluster's settings do not show here.
+    /// </summary>
     public LoomOptions Options { get; }
 
-    /// <summary>The clock of callers and of backups. Its date is the one that the members agree on (T6).</summary>
+    /// <summary>The clock for callers and backups. Its date is the one that the members agree on (rule T6).</summary>
     public TimeProvider Time { get; private set; }
 
-    /// <summary>The scheduled backups, whose type lies on a higher layer. They end before the node closes.</summary>
+    /// <summary>
+    /// The scheduled backups, which are stopped before the node closes. Their own type is in a higher layer, so it
+    /// cannot be named here.
+    /// </summary>
     public IAsyncDisposable? Backups { get; set; }
 
-    /// <summary>Why the scheduled backups fail. It gives null while they work, or if there are none.</summary>
+    /// <summary>Returns why the scheduled backups fail, or null if they work or there are none.</summary>
     public Func<string?> BackupProblem { get; set; } = static () => null;
 
-    /// <summary>Names the backup in which an observer has kept its old state. It gives null if there is none.</summary>
+    /// <summary>
+    /// Returns a warning that names the backup in which an observer has kept its old state, or null if there is none.
+    /// </summary>
     public Func<string?> KeptCopy { get; init; } = static () => null;
 
     /// <inheritdoc cref="IRaftNode.Lineage"/>
     public Raft.Model.Lineage? Lineage => node.Lineage;
 
-    /// <summary>When the newest scheduled backup began, and its keys. It gives null if there is none.</summary>
+    /// <summary>
+    /// Returns the start time and key count of the newest scheduled backup, or null if there is none.
+    /// </summary>
     public Func<(DateTimeOffset Began, long Keys)?> LastBackup { get; set; } = static () => null;
 
-    /// <summary>Watches the certificates of the peer port, and closes with the replica. Null: it speaks cleartext.</summary>
+    /// <summary>
+    /// Monitors the certificates of the peer port, and closes with the replica. It is null if that port has no TLS.
+    /// </summary>
     public CertificateMonitor? Certificates { get; init; }
 
     public LocalReads Reads { get; }
 
-    /// <summary>Null: nothing is measured.</summary>
+    /// <summary>The meter of this replica's metrics, or null if nothing is measured.</summary>
     public Meter? Meter => metrics?.Meter;
 
     public HashQueue Hashes { get; }
@@ -134,22 +157,28 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public MemberRpc Rpc => node.Rpc;
 
-    /// <summary>The journal of events, which closes with the replica. Null: nothing is on a disk.</summary>
+    /// <summary>
+    /// The journal of notable events, which closes with the replica. It is null if the store is in memory.
+    /// </summary>
     public EventKeeper? Events { get; init; }
 
-    /// <summary>The folder of an observer, which is deleted after the node has closed. Null: a member.</summary>
+    /// <summary>
+    /// The temporary folder of an observer, which is deleted after the node has closed. It is null on a member.
+    /// </summary>
     public IDisposable? Scratch { get; init; }
 
-    /// <summary>Renewals of leases by all callers, on their way to the log.</summary>
+    /// <summary>Batches the lease renewals of all callers on their way to the log.</summary>
     public LeaseRenewals Renewals { get; private set; }
 
-    /// <summary>Cluster time as well as this member can tell it, ns.</summary>
+    /// <summary>This member's best estimate of the current cluster time, in nanoseconds.</summary>
     public long ClusterTime => maintenance.ClusterTime;
 
     /// <inheritdoc cref="Erasure.ErasedRevision"/>
     public long ErasedRevision => maintenance.ErasedRevision;
 
-    /// <summary>A consistent picture.</summary>
+    /// <summary>
+    /// The current status of the replica. Its revisions, counts and sizes all come from one generation of the state.
+    /// </summary>
     public LoomStatus Status
     {
         get
@@ -182,16 +211,20 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The reads and writes of the last minute.</summary>
     public LoadReport Load => load?.Report() ?? default;
 
-    /// <summary>Null: nothing is measured.</summary>
+    /// <summary>
+    /// The rate and latency of the last day's writes, for the dashboard, or null if nothing is measured.
+    /// </summary>
     public WriteHistory? WriteHistory { get; }
 
-    /// <summary>Closing has ended.</summary>
+    /// <summary>True once the replica has finished closing.</summary>
     public bool IsClosed => isClosed;
 
-    /// <summary>What reports on this member to other members. It is disposed of with the replica; null: none.</summary>
+    /// <summary>
+    /// The object that reports on this member to other members, or null. It is disposed of with the replica.
+    /// </summary>
     public IDisposable? Inspector { get; set; }
 
-    /// <summary>Throws from the moment at which closing begins.</summary>
+    /// <summary>Throws if the replica is closed or has started to close.</summary>
     public void ThrowIfClosed()
     {
         if (Volatile.Read(ref disposed) != 0)
@@ -203,7 +236,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <inheritdoc cref="IRaftNode.LeaveAsync"/>
     public Task LeaveAsync() => node.LeaveAsync();
 
-    /// <summary>Leaves. Then it transfers leadership, drains and closes within five seconds.</summary>
+    /// <summary>
+    /// Calls <see cref="LeaveAsync"/>, and then transfers leadership, drains the calls and closes within five seconds.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref disposed, 1) != 0 || isLent)
@@ -211,7 +246,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
-        // First: this member may lead meanwhile, and leases must still expire.
+        // This comes first, while the background tasks still run: this member may lead meanwhile, and leases must still
+        // expire.
         await LeaveAsync().ConfigureAwait(false);
         bounded.Dispose();
         load?.Dispose();
@@ -220,14 +256,14 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         Inspector?.Dispose();
         Certificates?.Dispose();
 
-        // Side by side: on a disk that hangs each waits for its limit, and the node needs the rest of the five seconds.
-        // Hashes end before the records that they read are closed. The node closes those with the machine, and only if
-        // its applier has ended by then: nothing is freed here.
+        // These close in parallel: on a hanging disk each waits for its timeout, and the node needs the rest of the
+        // five seconds. Hashes must end before the records that they read are closed. The node closes the records with
+        // the machine, and only if its applier has ended by then, so nothing is freed here.
         await Task.WhenAll(
                 Backups?.DisposeAsync().AsTask() ?? Task.CompletedTask,
                 Events?.DisposeAsync().AsTask() ?? Task.CompletedTask,
-                EndOrLeaveAsync(trimming),
-                EndOrLeaveAsync(maintenance),
+                DisposeWithTimeoutAsync(trimming),
+                DisposeWithTimeoutAsync(maintenance),
                 watches.DisposeAsync().AsTask(),
                 Hashes.DisposeAsync().AsTask()
             )
@@ -242,20 +278,34 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private IReadOnlyList<string> Warnings()
     {
         IReadOnlyList<string> own = Certificates?.Warnings ?? [];
-        own = Machine.Records.Damage.Warning is { } damage ? [damage, .. own] : own;
-        own = maintenance.LacksMemory ? [.. own, NodeErrors.NoMemory(HistoryRoom.MemoryBytes).Text] : own;
-        own = KeptCopy() is { } kept ? [.. own, kept] : own;
+        if (Machine.Records.Damage.Warning is { } damage)
+        {
+            own = [damage, .. own];
+        }
+
+        if (maintenance.LacksMemory)
+        {
+            own = [.. own, NodeErrors.NoMemory(HistoryRoom.MemoryBytes).Text];
+        }
+
+        if (KeptCopy() is { } kept)
+        {
+            own = [.. own, kept];
+        }
         if (Machine.Current.Import is not null)
         {
-            // Backups fail for the same reason.
+            // Backups fail during an import too, so their problem is not reported separately.
             return [.. own, NodeErrors.ImportRuns];
         }
 
         return BackupProblem() is { } problem ? [.. own, problem] : own;
     }
 
-    /// <summary>The part may wait for the applier's lock, and the applier may hang in its disk with that lock.</summary>
-    private static async Task EndOrLeaveAsync(IAsyncDisposable part) =>
+    /// <summary>
+    /// Disposes of a part, but stops waiting for it after <see cref="PartTimeout"/>. The part may need the applier's
+    /// lock, and the applier may hold that lock while its disk hangs.
+    /// </summary>
+    private static async Task DisposeWithTimeoutAsync(IAsyncDisposable part) =>
         await part.DisposeAsync()
             .AsTask()
             .WaitAsync(PartTimeout)

@@ -5,14 +5,18 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Decides on alarms. Raising an active alarm changes nothing, nor does disarming an inactive one, so both may be
-/// repeated.
-/// Also decides what an active alarm stops, by the table of alarms alone (T4, S6). NOSPACE stops commands that may make
-/// the state larger. CORRUPT stops every write.
-/// Alarm commands always pass, or no caller could disarm an alarm. Commands for users and their tokens pass, or no
-/// caller could show that it may disarm one. Lease renewals pass, or all leases would be due when the alarm is
-/// disarmed.
+/// Raises and disarms alarms, and decides which commands an active alarm stops. Raising an active alarm or disarming an
+/// inactive one changes nothing, so both may be retried.
 /// </summary>
+/// <remarks>
+/// <para>What is stopped depends on the table of alarms alone, so all replicas agree (rules T4 and S6). NOSPACE stops
+/// commands that may enlarge the state, and CORRUPT stops every write. These always pass:</para>
+/// <list type="bullet">
+/// <item>Alarm commands, or no caller could disarm an alarm.</item>
+/// <item>Commands for users and their tokens, or no caller could prove that it may disarm one.</item>
+/// <item>Lease renewals, or all leases would be due when the alarm is disarmed.</item>
+/// </list>
+/// </remarks>
 internal static class AlarmRule
 {
     public static Decision Decide(AlarmCommand command, StagedView state, bool wantsResult)
@@ -31,7 +35,7 @@ internal static class AlarmRule
             state.Batch.Alarms = after;
         }
 
-        // As in etcd: the alarm as it is active now; of a disarming the one that was, or none.
+        // As in etcd, a raise returns the alarm that is now active, and a disarm the one that was active, if any.
         Alarm? response = command.Raises ? known ?? wanted : known;
         return new Decision(
             new Outcome(0, 0, state.Revision, response is null ? 0 : 1),
@@ -39,7 +43,7 @@ internal static class AlarmRule
         );
     }
 
-    /// <summary>Why a command is refused while these alarms are active, or 0.</summary>
+    /// <summary>Returns the code with which these alarms refuse a command, or 0 if it may pass.</summary>
     public static LoomErrorCode Stops(AlarmTable alarms, Command command) =>
         command
             is AlarmCommand

@@ -5,7 +5,8 @@ using Loom.Store.Model;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What makes a command for users and roles impossible whatever they are (see <see cref="RequestChecks"/>).
+/// Finds the faults that make a command for users or roles invalid in any state, such as an empty name. It is part of
+/// <see cref="RequestChecks"/>.
 /// </summary>
 internal static class AuthChecks
 {

@@ -6,10 +6,14 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Users and roles, by etcd's rules: enabling needs the user root with the role root; while it is enabled neither can
-/// be taken away. Nothing here adds a revision of the store; all but enabling, and what changes nothing, adds an auth
-/// revision. Who may ask for it is <see cref="Authorization"/>'s.
+/// Decides the commands that change users and roles, by etcd's rules. <see cref="Authorization"/> decides who may send
+/// them.
 /// </summary>
+/// <remarks>
+/// Enabling authentication needs the user root with the role root, and neither can be removed while it is enabled. No
+/// command here adds a revision of the store. Each one that changes something adds an auth revision, except for
+/// enabling.
+/// </remarks>
 internal static class AuthRule
 {
     public static Decision Decide(AuthCommand command, StagedView state, bool wantsResult)
@@ -42,8 +46,8 @@ internal static class AuthRule
     }
 
     /// <summary>
-    /// The password was right at one auth revision; if users changed since, it may not be any more. The response's number
-    /// is the index of the entry, which the token's text names.
+    /// Decides a login. The password was verified at some auth revision, and may be wrong if users have changed since,
+    /// so the command is then refused. The outcome carries the entry's index, which becomes part of the token's text.
     /// </summary>
     public static Decision Authenticate(AuthenticateCommand command, StagedView state, bool wantsResult)
     {
@@ -67,7 +71,9 @@ internal static class AuthRule
         );
     }
 
-    /// <summary>Those that still stand for their users (A3) begin their time again on every member.</summary>
+    /// <summary>
+    /// Restarts the TTL of the named tokens on every member, as far as they are still valid (rule A3).
+    /// </summary>
     public static Decision Use(TokenUseCommand command, StagedView state, bool wantsResult)
     {
         state.Batch.Tokens = [.. command.Uses.Where(use => use.Token.StandsIn(state.Auth))];
@@ -119,7 +125,8 @@ internal static class AuthRule
             return LoomErrorCode.UserNotFound;
         }
 
-        // As etcd: a user without a password stays without one; the tokens of either end.
+        // As in etcd, a user that was created without a password stays without one. The user's tokens end in either
+        // case.
         ReadOnlyMemory<byte> hash = user.HasPassword ? command.PasswordHash : user.PasswordHash;
         return Set(
             state,
@@ -194,7 +201,7 @@ internal static class AuthRule
             return LoomErrorCode.RoleNotFound;
         }
 
-        // Copies: what the command holds is a part of an entry, which it would keep in memory.
+        // Copy the bytes, because those of the command are part of a log entry and would keep it in memory.
         KeyRange range = new(command.Permission.Range.Start.ToArray(), command.Permission.Range.End.ToArray());
         List<Permission> permissions =
         [

@@ -5,22 +5,26 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Decides who may do what, and is the only place that does. Commands are checked when they are applied. They are also
-/// checked before they are proposed, so that what will be refused stays out of the log. Reads and watches are checked
-/// against the state that they read.
-/// As in etcd, a transaction is checked by all its compares and both its branches, taken or not, nested ones too. A
-/// previous pair needs permission to read. A caller that attaches a key to a lease, or ends the lease, must be allowed
-/// to write all the lease's keys. That is because it decides how long those keys live. A lease without keys is its
-/// owner's. Root may do everything.
+/// Decides who may do what, and is the only place that does. Commands are checked when they are applied, and also
+/// before they are proposed, so that forbidden ones stay out of the log. Reads and watches are checked against the
+/// state that they read.
 /// </summary>
 /// <remarks>
-/// A command names the auth revision at which its caller was identified. If users or roles have changed since, the
-/// command is refused, and its replica checks it again. So a permission that was taken away is gone for every later
-/// entry in the log. And a user who was deleted and added again is not mistaken for the earlier one.
+/// <list type="bullet">
+/// <item>As in etcd, a transaction is checked with all its conditions and both branches, whether taken or not,
+/// including nested ones.</item>
+/// <item>Returning a previous value needs permission to read.</item>
+/// <item>To attach a key to a lease or to end a lease, the caller must be allowed to write all keys of the lease,
+/// because that decides how long they live. A lease without keys belongs to its owner.</item>
+/// <item>Root may do everything.</item>
+/// </list>
+/// <para>A command names the auth revision at which its caller was identified. If users or roles have changed since,
+/// the command is refused, and its replica checks it again. So a revoked permission is gone for every later entry in
+/// the log, and a user who was deleted and added again is not mistaken for the earlier one.</para>
 /// </remarks>
 internal static class Authorization
 {
-    /// <summary>Why a command may not be applied, or 0.</summary>
+    /// <summary>Returns the code with which a command is refused for its caller, or 0 if it is permitted.</summary>
     public static LoomErrorCode Check(Command command, AuthState auth, ILeaseKeys leases)
     {
         if (command.Caller is not { } caller || !auth.IsEnabled)
@@ -34,32 +38,39 @@ internal static class Authorization
             : LoomErrorCode.PermissionDenied;
     }
 
-    /// <summary>Whether the caller of a command may write all keys of a range.</summary>
+    /// <summary>Returns whether the caller of a command may write all keys of a range.</summary>
     public static bool MayWrite(Caller? caller, AuthState auth, KeyRange range) =>
         caller is not { } known
         || !auth.IsEnabled
         || (auth.FindUser(known.User) is { } user && (user.IsRoot || user.RangesIn(auth).MayWrite(range)));
 
-    /// <summary>Why a caller may not read a range, or 0. Authentication is enabled.</summary>
+    /// <summary>
+    /// Returns PermissionDenied if a user may not read a range, or else 0. Call it only while authentication is
+    /// enabled.
+    /// </summary>
     public static LoomErrorCode CheckRead(AuthState auth, AuthUser user, KeyRange range) =>
         user.IsRoot || user.RangesIn(auth).MayRead(range) ? 0 : LoomErrorCode.PermissionDenied;
 
     /// <summary>
-    /// Why a caller may not run a read-only transaction, or 0: as for one that writes. Authentication is enabled.
+    /// Returns PermissionDenied if a user may not run a read-only transaction, or else 0. The rules are those of a
+    /// transaction that writes. Call it only while authentication is enabled.
     /// </summary>
     public static LoomErrorCode CheckRead(AuthState auth, AuthUser user, Transaction transaction, ILeaseKeys leases) =>
         user.IsRoot || IsPermitted(transaction, new Grants(user, auth, leases)) ? 0 : LoomErrorCode.PermissionDenied;
 
     /// <summary>
-    /// Whether a caller may renew a lease. Renewals are no caller's any more (decision 0016); entries of before, which
-    /// name one, are checked as they were: each lease by itself.
+    /// Returns whether the caller of a command may renew a lease. Renewals no longer name a caller (decision 0016).
+    /// Older entries that do are still checked as they were then, lease by lease.
     /// </summary>
     public static bool MayRenew(Command command, long lease, AuthState auth, ILeaseKeys leases) =>
         command.Caller is not { } caller
         || !auth.IsEnabled
         || (auth.FindUser(caller.User) is { } user && (user.IsRoot || MayUse(lease, user, auth, leases)));
 
-    /// <summary>For the message of a refusal: the first thing in a command that a user may not do. Null: only root may.</summary>
+    /// <summary>
+    /// Returns the first thing in a command that a user may not do, for the message of the refusal. Returns null if the
+    /// command as a whole is only for root.
+    /// </summary>
     public static Denial? FirstDenial(Command command, AuthUser user, AuthState auth, ILeaseKeys leases)
     {
         Grants grants = new(user, auth, leases);
@@ -95,10 +106,10 @@ internal static class Authorization
             LeaseGrantCommand => true,
             LeaseRevokeCommand revoke => grants.MayUse(revoke.Id),
 
-            // Each of its leases is checked by itself.
+            // MayRenew checks each of its leases separately.
             LeaseRenewCommand => true,
 
-            // Root's alone, or the cluster's own.
+            // Only root or the cluster itself may send these.
             CompactCommand
             or LeaseExpireCommand
             or AlarmCommand
@@ -159,14 +170,14 @@ internal static class Authorization
         leases.MayUse(lease, user.Name, user.RangesIn(auth));
 
     /// <summary>
-    /// What one command's caller may do. A lease that the command names often is looked at once: its keys are the same
-    /// all through the check.
+    /// Checks what the caller of one command may do, and remembers the first denial. A lease that the command names
+    /// several times is checked once, because its keys do not change during the check.
     /// </summary>
     private sealed class Grants(AuthUser user, AuthState auth, ILeaseKeys leases)
     {
         private readonly PermissionRanges ranges = user.RangesIn(auth);
 
-        // No more than the command names.
+        // The leases that were found usable. There are no more of them than the command names.
         private SortedSet<long>? usable;
 
         public Denial? Denial { get; private set; }
@@ -182,7 +193,7 @@ internal static class Authorization
                 return true;
             }
 
-            // The first that may not be used ends the check: nothing to remember.
+            // A lease that may not be used ends the check, so it need not be remembered.
             return Authorization.MayUse(lease, user, auth, leases)
                 ? (usable ??= []).Add(lease)
                 : Deny(new Denial("use", default, lease));

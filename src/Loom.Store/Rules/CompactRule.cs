@@ -4,10 +4,13 @@ using Loom.Store.Commands;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Compact: history below the revision may go. The current revision may be compacted and stays readable; one that is
-/// compacted already is refused (Kubernetes relies on it). A store never compacted stands at -1, so a first compaction
-/// of 0 is allowed. It adds no revision. An erase is not refused for an old revision: it then erases what is compacted already.
+/// Decides a compaction, which allows the history below a revision to be dropped. It adds no revision.
 /// </summary>
+/// <remarks>
+/// The current revision may be compacted, and stays readable. A revision that is already compacted is refused, which
+/// Kubernetes relies on. A store that was never compacted stands at -1, so a first compaction at 0 is allowed. An erase
+/// is not refused for an old revision: it then erases what is already compacted.
+/// </remarks>
 internal static class CompactRule
 {
     public static Decision Decide(CompactCommand command, StagedView state, bool wantsResult)

@@ -3,14 +3,13 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// Conditions of a transaction. Over a range all keys must hold; the first that does not ends the check. Where there is
-/// no key, one pair of zeros is compared, so that "create = 0" means absent;
-/// except for values: an absent key fails every value compare, NotEqual too. An unknown way to compare holds.
-/// </summary>
+/// <summary>Evaluates the conditions of a transaction.</summary>
 /// <remarks>
-/// Versions and revisions are the index's, and in apply the table of leases knows each key's: no record is read for
-/// them. Values stand in the records, which are read in pages.
+/// <para>A condition on a range must hold for all its keys, and the first key that fails ends the check. If there is no
+/// key, zeros are compared, so "create revision = 0" means that the key is absent. Values are the exception: an absent
+/// key fails every comparison of its value, even NotEqual. A condition with an unknown operator holds.</para>
+/// <para>Versions and revisions come from the index, and during apply a key's lease comes from the table of leases, so
+/// these need no record. Values are in the records, which are read in pages.</para>
 /// </remarks>
 internal static class CompareRule
 {
@@ -82,7 +81,9 @@ internal static class CompareRule
             _ => true,
         };
 
-    /// <summary>Compares what the index knows, and takes the places of the rest until a page is full.</summary>
+    /// <summary>
+    /// Compares each key by what the index knows. It collects the records of the other keys until a page is full.
+    /// </summary>
     private struct Page(Compare compare, IReadState state) : IKeyVisitor
     {
         private const int MaxKeys = 256;
@@ -96,7 +97,7 @@ internal static class CompareRule
 
         public List<RecordKey>? Unread { get; private set; }
 
-        /// <summary>Where the next page begins; null: this is the last one.</summary>
+        /// <summary>The key at which the next page starts, or null if this is the last page.</summary>
         public byte[]? Next { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
@@ -115,7 +116,7 @@ internal static class CompareRule
                 return true;
             }
 
-            // The smallest key behind this one.
+            // Appending a zero byte gives the smallest key after this one.
             Next = [.. key, 0];
             return false;
         }

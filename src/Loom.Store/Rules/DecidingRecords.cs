@@ -4,13 +4,17 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// The records on which the outcome of a command depends: compared values, and what a put keeps or adds to. No member can apply
-/// the entry without them. So a member reads them before it proposes, and before it applies (S9).
+/// Reads the records on which the outcome of a command depends: the values that it compares, and those that a put keeps
+/// or adds to.
 /// </summary>
-/// <remarks>Both branches count, and <see cref="RequestWork"/> has bounded them.</remarks>
+/// <remarks>
+/// No member can apply the entry without them. So a member reads them before it proposes the command, and again before
+/// it applies it (rule S9). Both branches of a transaction count, and <see cref="RequestWork"/> has bounded their size.
+/// </remarks>
 internal static class DecidingRecords
 {
-    /// <exception cref="LoomException">One is damaged.</exception>
+    /// <summary>Reads the deciding records of an encoded command, only to find out whether they are intact.</summary>
+    /// <exception cref="LoomException">One of the records is damaged.</exception>
     public static void Read(ReadOnlyMemory<byte> payload, in ReadView state)
     {
         try
@@ -22,11 +26,12 @@ internal static class DecidingRecords
         }
         catch (CommandFormatException)
         {
-            // Apply deals with it.
+            // Apply deals with an entry that cannot be decoded.
         }
     }
 
-    /// <exception cref="LoomException">One is damaged.</exception>
+    /// <summary>Reads the deciding records of a command, only to find out whether they are intact.</summary>
+    /// <exception cref="LoomException">One of the records is damaged.</exception>
     public static void Read(Command command, in ReadView state)
     {
         if (command is PutCommand put)

@@ -3,8 +3,8 @@ using Loom.Raft;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Delete: one tombstone per live key in the range, in key order. Nothing there: nothing changes, the revision
-/// included.
+/// Decides a delete. It stages one tombstone for each live key of the range, in key order. If the range has no key,
+/// nothing changes, not even the revision.
 /// </summary>
 internal static class DeleteRule
 {

@@ -3,13 +3,17 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Stages the writes of index entries, lists and pending marks, in the order of the calls. Each write must look its key up,
-/// which usually misses the processor's cache. So the writes are gathered first, and the misses of many keys overlap.
-/// They are all staged once <see cref="Flush"/> has returned. Only the applier uses it.
+/// Stages the writes that maintain the indexes of maps: entries, lists and pending marks. Only the applier uses it.
 /// </summary>
+/// <remarks>
+/// Each write must look up its key, which usually misses the processor's cache. So the writes are gathered first and
+/// their keys prefetched together. They are staged in the order of the calls, at the latest by <see cref="Flush"/>.
+/// </remarks>
 internal sealed class DerivedWrites(StagedView state, KeyIndex index)
 {
-    /// <summary>What the processor fetches for more keys would leave its first cache before it is used.</summary>
+    /// <summary>
+    /// The max number of gathered writes. With more, prefetched memory would leave the L1 cache before it is used.
+    /// </summary>
     private const int MaxGathered = 64;
 
     private readonly List<Write> gathered = new(MaxGathered);

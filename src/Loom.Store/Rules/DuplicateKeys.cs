@@ -5,32 +5,31 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// etcd's check for keys written twice, in both branches, taken or not: no key is put twice, nor put and deleted, at
-/// one level or across nesting;
-/// the two branches of one nested transaction exclude each other and may put the same key; overlapping deletes are
-/// fine.
-/// As in etcd, a delete of "everything from a key on" (End = one zero byte) conflicts with nothing, and neither does a
-/// nested delete with a put nested before it.
+/// Finds a key that a transaction writes twice, by etcd's rules. No key may be put twice, or both put and deleted, at
+/// one level or across nesting. Both branches are checked, whether taken or not.
 /// </summary>
 /// <remarks>
-/// It runs before a proposal and again in apply, so it may cost little more than reading the request. All put keys are
-/// sorted once; from then on a key is its rank, and a delete a range of ranks.
-/// One walk over the operations keeps what may meet the next put in force. Of two branches that exclude each other the
-/// smaller is taken out while the larger is walked:
-/// so nothing is moved more often than log n times, however the transactions are nested.
+/// <para>The two branches of one transaction exclude each other, so they may put the same key. Deletes may overlap. As
+/// in etcd, a delete of everything from a key on (whose end is one zero byte) conflicts with nothing, and a nested
+/// delete does not conflict with a put that is nested before it.</para>
+/// <para>The check runs before the proposal and again in apply, so it must cost little more than reading the request.
+/// All keys of puts are sorted once. From then on a key is just its <i>rank</i> in that order, and a delete is a range
+/// of ranks. One walk over the operations counts the <i>active</i> writes, which are those that could collide with the
+/// next put. Of two branches that exclude each other, the smaller is deactivated while the larger is walked. So no
+/// write is moved more than log n times, however the transactions are nested.</para>
 /// </remarks>
 internal sealed class DuplicateKeys
 {
     private readonly List<ReadOnlyMemory<byte>> putKeys = [];
     private readonly List<KeyRange> deleteRanges = [];
 
-    /// <summary>Rank of each put's key: equal keys have the same.</summary>
+    /// <summary>The rank of each put's key. Equal keys have the same rank.</summary>
     private int[] puts = [];
 
-    /// <summary>Ranks that each delete covers.</summary>
+    /// <summary>The range of ranks that each delete covers.</summary>
     private (int From, int To)[] deletes = [];
 
-    /// <summary>Puts in force, by rank.</summary>
+    /// <summary>The number of active puts for each rank.</summary>
     private int[] putCounts = [];
     private RankCounts deleteCounts = new(0);
 
@@ -39,7 +38,10 @@ internal sealed class DuplicateKeys
     public static bool Has(Transaction transaction) =>
         (MayMeet(transaction.Success) || MayMeet(transaction.Failure)) && new DuplicateKeys().Find(transaction);
 
-    /// <summary>False for most lists: they delete no range, and all keys that they write have different hashes.</summary>
+    /// <summary>
+    /// A quick test that returns false for most lists: those that delete no range, and whose written keys all have
+    /// different hashes.
+    /// </summary>
     private static bool MayMeet(IReadOnlyList<Operation> operations)
     {
         if (operations is [] or [not NestedOperation])
@@ -197,11 +199,12 @@ internal sealed class DuplicateKeys
     }
 
     /// <summary>
-    /// Whether a put in a branch meets what is in force, or another of the branch. Leaves all of the branch in force.
+    /// Returns whether a put of a branch collides with an active write, or with another write of the branch. It leaves
+    /// all writes of the branch active.
     /// </summary>
     private bool Meets(Branch branch)
     {
-        // Deletes of this level first: puts nested below it must not meet them either.
+        // Activate the deletes of this level first, because nested puts must not collide with them either.
         Count(branch.FirstDelete, branch.OwnDeletesEnd, 1);
         foreach ((Branch success, Branch failure) in branch.Nested)
         {
@@ -222,7 +225,9 @@ internal sealed class DuplicateKeys
         return false;
     }
 
-    /// <summary>The same of two branches that exclude each other.</summary>
+    /// <summary>
+    /// Returns whether either of two branches that exclude each other has a collision. It leaves both active.
+    /// </summary>
     private bool Meets(Branch success, Branch failure)
     {
         (Branch small, Branch large) = success.Size <= failure.Size ? (success, failure) : (failure, success);
@@ -263,7 +268,8 @@ internal sealed class DuplicateKeys
     }
 
     /// <summary>
-    /// One list of operations: its own ones first, then those nested in it, each a range of the gathered ones.
+    /// One list of operations, as ranges of the gathered puts and deletes. Its own come first, and then the nested
+    /// ones.
     /// </summary>
     private sealed class Branch
     {
@@ -286,7 +292,9 @@ internal sealed class DuplicateKeys
         public int Size => PutsEnd - FirstPut + DeletesEnd - FirstDelete;
     }
 
-    /// <summary>How many ranges cover a rank: a Fenwick tree of the differences between neighbours.</summary>
+    /// <summary>
+    /// Counts how many active deletes cover each rank. It is a Fenwick tree of the differences between neighbours.
+    /// </summary>
     private sealed class RankCounts(int ranks)
     {
         private readonly int[] sums = new int[ranks + 1];

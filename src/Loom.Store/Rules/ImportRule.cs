@@ -7,16 +7,19 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// An import from etcd (I1 to I3): the only writes that bring their own revisions. Between its first and its last step
-/// the store takes no other write, and serves no key.
+/// Decides the steps of an import from etcd, which are the only writes that bring their own revisions. Between the
+/// first step and the last, the store takes no other write and serves no key (rules I1 to I3).
 /// </summary>
 internal static class ImportRule
 {
-    // The index keeps a flag beside the sub, and a restore must be able to raise the revision.
+    // The index stores a flag in the same integer as the sub-revision, and a restore must be able to raise the
+    // revision.
     private const int MaxSub = (1 << 30) - 2;
     private const long MaxRevision = long.MaxValue / 2;
 
-    /// <summary>Why a command is refused during an import, or 0. Users can log in, and alarms work.</summary>
+    /// <summary>
+    /// Returns the code with which a running import refuses a command, or 0. Logins, users and alarms keep working.
+    /// </summary>
     public static LoomErrorCode Stops(ImportState? import, Command command) =>
         import is null
         || command
@@ -45,7 +48,7 @@ internal static class ImportRule
             : new Decision(new Outcome(0, 0, state.Revision, 0), null);
     }
 
-    /// <summary>Whether a store could hold this record.</summary>
+    /// <summary>Returns whether a record is valid by itself, whatever the store holds.</summary>
     public static bool IsWellFormed(in ImportedRecord record) =>
         record.Main is > 1 and <= MaxRevision
         && record.Sub is >= 0 and <= MaxSub
@@ -57,13 +60,13 @@ internal static class ImportRule
         );
 
     /// <summary>
-    /// Whether a record above the compacted revision can come next. Watches need each revision without a gap. The index
-    /// derives older versions from the newest one.
+    /// Returns whether a record above the compacted revision may come next. There must be no gaps, because watches need
+    /// every revision, and the index derives a key's older versions from its newest one.
     /// </summary>
     /// <param name="record">The record.</param>
-    /// <param name="next">The place behind the record before it.</param>
+    /// <param name="next">The position that follows the previous record.</param>
     /// <param name="compacted">The compacted revision.</param>
-    /// <param name="live">The key's newest version; zeros if the key is not live.</param>
+    /// <param name="live">The create revision and version of the key, or zeros if the key does not exist.</param>
     public static bool Follows(
         in ImportedRecord record,
         RecordKey next,
@@ -100,7 +103,7 @@ internal static class ImportRule
             RecordKey at = new(record.Main, record.Sub);
             if (at.CompareTo(next) < 0 && state.Batch.Span.IsEmpty)
             {
-                // An earlier attempt brought it.
+                // An earlier attempt of this step has already added the record.
                 continue;
             }
 
@@ -133,7 +136,8 @@ internal static class ImportRule
         state.Batch.SetImport(state.Import with { NextSub = next.Sub });
         if (compacted > 0)
         {
-            // Also where it stands already: the new records may have replaced versions of that revision.
+            // Compact even if the store is already compacted there, because the new records may have replaced versions
+            // of that revision.
             state.Batch.CompactTo = Math.Min(compacted, next.Main);
         }
 
@@ -193,7 +197,7 @@ internal static class ImportRule
         }
         catch (RaftException)
         {
-            // Also for an unknown format: the bytes are a caller's, and must not stop a member.
+            // This also covers an unknown format. The bytes come from a caller, and must not stop a member.
             return LoomErrorCode.ImportRefused;
         }
     }

@@ -4,15 +4,20 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Keeps the indexes of maps in step with their records, whichever command has changed those (X6). It runs when the
-/// command has staged all its own writes, and adds the changes of entries to the same revision. So two records can swap a
-/// unique value in one transaction.
+/// Keeps the secondary indexes of maps in step with their records, whichever command has changed those (rule X6).
 /// </summary>
-/// <remarks>It looks only at keys, which are in memory. So it never waits for a disk, and no damaged record can stop it.</remarks>
+/// <remarks>
+/// <para>It runs after the command has staged all its own writes, and adds the changes of the index entries to the same
+/// revision. So two records can swap a unique value in one transaction.</para>
+/// <para>It looks only at keys, which are in memory. So it never waits for a disk, and no damaged record can stop
+/// it.</para>
+/// </remarks>
 internal static class IndexRule
 {
-    /// <summary>Returns why the whole command must be refused, or 0.</summary>
-    /// <param name="state">With the writes of the command.</param>
+    /// <summary>
+    /// Stages the changes of the indexes. Returns the code with which the whole command must be refused, or 0.
+    /// </summary>
+    /// <param name="state">The state, with the command's own writes staged.</param>
     /// <param name="mayRefuse">False for the end of a lease, which must succeed whatever keys it has.</param>
     public static LoomErrorCode Complete(StagedView state, bool mayRefuse)
     {
@@ -23,7 +28,7 @@ internal static class IndexRule
 
         state.Derived.Discard();
 
-        // A list, so that every member stages the entries in the same order.
+        // The maps are kept in a list, so that every member stages their entries in the same order.
         List<MapChanges> maps = [];
         Dictionary<ReadOnlyMemory<byte>, MapChanges> byName = new(KeyEquality.Instance);
         foreach (ref readonly Change change in state.Batch.Span)
@@ -70,7 +75,9 @@ internal static class IndexRule
         }
     }
 
-    /// <summary>Most commands write no map that has indexes. They allocate next to nothing here.</summary>
+    /// <summary>
+    /// Returns whether the command concerns any index. Most commands do not, and allocate almost nothing here.
+    /// </summary>
     private static bool TouchesIndexes(StagedView state)
     {
         if (state.IndexedPuts.Count > 0)

@@ -3,7 +3,9 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Rules;
 
-/// <summary>What apply knows of an index. <see cref="MapKeys"/> says what the states mean.</summary>
+/// <summary>
+/// One secondary index of a map, as apply sees it. <see cref="MapKeys"/> explains the states "built" and "enforced".
+/// </summary>
 internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isEnforced)
 {
     public string Id => id;
@@ -21,9 +23,9 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isE
 
     public byte[] PendingPrefix { get; } = keys.Pending(id, []);
 
-    /// <summary>The indexes of a map, in the order of their definitions' keys.</summary>
-    /// <param name="keys">The map.</param>
-    /// <param name="found">Its keys in the range <see cref="MapKeys.IndexStates"/>.</param>
+    /// <summary>Returns the indexes of a map, in the order of the keys of their definitions.</summary>
+    /// <param name="keys">The key layout of the map.</param>
+    /// <param name="found">The map's keys in the range <see cref="MapKeys.IndexStates"/>.</param>
     public static IndexState[] ReadAll(MapKeys keys, List<ReadOnlyMemory<byte>> found)
     {
         List<(string Index, string State)> states = found.ConvertAll(key => keys.ReadState(key.Span));

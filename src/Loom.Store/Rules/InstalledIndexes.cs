@@ -3,27 +3,33 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// The indexes that each map has before the present entry. Every write of a record needs them and they rarely change, so
-/// they are read from their keys once, and kept until any definition or state of an index is installed. The result is
-/// therefore always what a new read would give, and no outcome depends on what is kept (T4). Only the applier uses it.
-/// </summary>
+/// <summary>Caches the indexes that each map has before the current entry. Only the applier uses it.</summary>
+/// <remarks>
+/// Every write of a record needs them, and they rarely change. So they are read from their keys once, and the whole
+/// cache is cleared whenever a definition or state of any index is installed. The result is therefore always that of a
+/// fresh read, and no outcome depends on the cache (rule T4).
+/// </remarks>
 internal sealed class InstalledIndexes(StagedView state)
 {
-    /// <summary>Any key with <c>/r/</c> in it names a map. When more than this is kept, all of it is forgotten.</summary>
+    /// <summary>
+    /// The size at which the cache is cleared. It needs a limit, because any key with <c>/r/</c> in it names a map.
+    /// </summary>
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>About what the objects of one map or one index take beside their keys.</summary>
+    /// <summary>Roughly the bytes that the objects of one map or one index take, besides their keys.</summary>
     private const int OverheadBytes = 256;
 
     private readonly Dictionary<ReadOnlyMemory<byte>, IndexState[]> byMap = new(KeyEquality.Instance);
     private long bytes;
 
-    /// <param name="map">The name of a map in UTF-8.</param>
+    /// <summary>Returns the indexes of a map, given its name in UTF-8.</summary>
     public IndexState[] Of(ReadOnlyMemory<byte> map) =>
         byMap.TryGetValue(map, out IndexState[]? known) ? known : Read(new MapKeys(map.ToArray()));
 
-    /// <summary>Must be called for each key whose put or delete is installed.</summary>
+    /// <summary>
+    /// Clears the cache if a key may belong to the definition or state of an index. It must be called for each key
+    /// whose put or delete is installed.
+    /// </summary>
     public void NoteChange(ReadOnlySpan<byte> key)
     {
         if (byMap.Count > 0 && MapKeys.MayBeIndexState(key))

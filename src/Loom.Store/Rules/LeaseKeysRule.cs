@@ -4,13 +4,16 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Lets the leases of puts with a time to live follow their keys. Such a lease gets its whole time with its first key, and
-/// ends in the entry that takes its last key away. Otherwise each process that has ever overwritten a key would leave a
-/// lease behind. Only a lease without keys ends here, so no key expires early. Leases of etcd's kind are never touched.
+/// Makes the leases that Loom grants for puts with a TTL follow their keys. Such a lease gets its full time with its
+/// first key, and ends in the entry that takes its last key away.
 /// </summary>
+/// <remarks>
+/// Otherwise each process that has ever overwritten a key would leave a lease behind. Only a lease without keys ends
+/// here, so no key expires early. Ordinary leases, as etcd has them, are never touched.
+/// </remarks>
 internal static class LeaseKeysRule
 {
-    /// <summary>Adds to a batch of puts and deletes what becomes of their leases.</summary>
+    /// <summary>Stages the changes of leases that follow from the puts and deletes in the batch.</summary>
     public static void Follow(StagedView state)
     {
         if (state.Leases.EndingWithKeys == 0 || CountMoves(state) is not { } moves)
@@ -33,7 +36,9 @@ internal static class LeaseKeysRule
         }
     }
 
-    /// <summary>How many keys each such lease gains or loses, in the order of the ids. Null if the batch moves none.</summary>
+    /// <summary>
+    /// Returns how many keys each such lease gains or loses, in the order of the ids, or null if none does.
+    /// </summary>
     private static SortedDictionary<long, int>? CountMoves(StagedView state)
     {
         SortedDictionary<long, int>? moves = null;

@@ -5,11 +5,12 @@ using Loom.Store.State;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// Leases: time is that of the entry (T5), so every replica ends a lease at the same entry, and no leader can end one
-/// early, whatever it believes the time to be.
-/// A lease ends by an entry only: until then it can be renewed and used, though it is due.
-/// </summary>
+/// <summary>Decides the commands that grant, renew, revoke and expire leases.</summary>
+/// <remarks>
+/// The only clock is the cluster time in the entry (rule T5). So every replica ends a lease at the same entry, and no
+/// leader can end one early, whatever it believes the time to be. A lease ends only by an entry. Until then it can be
+/// renewed and used, even if it is due.
+/// </remarks>
 internal static class LeaseRule
 {
     public static Decision Grant(LeaseGrantCommand grant, StagedView state, bool wantsResult)
@@ -31,7 +32,9 @@ internal static class LeaseRule
         return new Decision(new Outcome(0, 0, state.Revision, 0), wantsResult ? new Revision(state.Revision) : null);
     }
 
-    /// <summary>Its keys are deleted at one revision, in key order; without keys there is none.</summary>
+    /// <summary>
+    /// Ends a lease, and deletes its keys in key order at one revision. A lease without keys makes no revision.
+    /// </summary>
     public static Decision Revoke(long id, StagedView state, bool wantsResult)
     {
         if (!state.Leases.TryFind(id, out Lease lease))
@@ -44,8 +47,8 @@ internal static class LeaseRule
     }
 
     /// <summary>
-    /// Those that are there get their whole time again, also when they are due; the response says 0 for those that are
-    /// not, and less for those that the caller may not renew.
+    /// Restarts the TTL of each named lease that exists, even if it is due. <see cref="RenewResult"/> says what became
+    /// of each.
     /// </summary>
     public static Decision Renew(LeaseRenewCommand command, StagedView state, bool wantsResult)
     {
@@ -73,8 +76,8 @@ internal static class LeaseRule
     }
 
     /// <summary>
-    /// Those that are due now end, in the order of their ids, at one revision; the rest were renewed meanwhile, or are
-    /// gone. None, if another leader's term than the proposer's took it in.
+    /// Ends those of the named leases that are due now, in the order of their ids and at one revision. The others were
+    /// renewed meanwhile, or are gone. It ends none if the entry was appended in another term than its proposer's.
     /// </summary>
     public static Decision Expire(LeaseExpireCommand expire, StagedView state, bool wantsResult)
     {
@@ -110,10 +113,10 @@ internal static class LeaseRule
     }
 }
 
-/// <summary>Result of a renewal.</summary>
-/// <param name="Revision">The current revision: renewals add none.</param>
-/// <param name="Seconds">Per lease asked for the time that it has now, in seconds; 0: there is no such lease;
-/// <see cref="Denied"/>.</param>
+/// <summary>The result of a command that renews leases.</summary>
+/// <param name="Revision">The current revision. Renewals add none.</param>
+/// <param name="Seconds">The new TTL of each named lease, in seconds. It is 0 if the lease does not exist, and
+/// <see cref="Denied"/> if the caller may not renew it.</param>
 internal sealed record RenewResult(Revision Revision, long[] Seconds)
 {
     public const long Denied = -1;

@@ -2,7 +2,10 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Rules;
 
-/// <summary>What one command has written in one map, and what follows from that for its indexes (<see cref="IndexRule"/>).</summary>
+/// <summary>
+/// Collects what one command has written in one map, and stages what follows for the map's indexes
+/// (<see cref="IndexRule"/>).
+/// </summary>
 internal sealed class MapChanges(MapKeys keys, StagedView state)
 {
     private readonly List<ReadOnlyMemory<byte>> records = [];
@@ -29,7 +32,9 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
         }
     }
 
-    /// <summary>Stages the changes of the entries. Returns why the command must be refused, or 0.</summary>
+    /// <summary>
+    /// Stages the changes of the index entries. Returns the code with which the command must be refused, or 0.
+    /// </summary>
     public LoomErrorCode Complete(bool mayRefuse)
     {
         IndexState[] indexes = ReadIndexes();
@@ -58,11 +63,14 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
         return entries.CheckUnique();
     }
 
-    /// <summary>The indexes that the map has after the command.</summary>
+    /// <summary>Returns the indexes that the map has after the command.</summary>
     private IndexState[] ReadIndexes() =>
         writesState ? IndexState.ReadAll(keys, state.Keys(keys.IndexStates)) : state.Indexes.Of(keys.Name);
 
-    /// <summary>The lists of the records still name its entries. That does no harm, because each entry is looked up.</summary>
+    /// <summary>
+    /// Deletes the states, entries and pending marks of an index. The records' lists still name its entries, which does
+    /// no harm because each entry is looked up.
+    /// </summary>
     private void Drop(string index)
     {
         state.Delete(KeyRange.Prefix(keys.State(index, "")));

@@ -6,14 +6,20 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Put: version + 1 and the create revision kept while the key lives; after a deletion it is born again with version 1.
-/// A put without a lease detaches the old one.
+/// Decides a put. It never overwrites anything: it stages a new version of the key at the next revision.
 /// </summary>
+/// <remarks>
+/// While a key exists, each put raises its version by one and keeps its create revision. After a delete, the key starts
+/// again with version 1. A put without a lease detaches the key from its old lease.
+/// </remarks>
 internal static class PutRule
 {
+    /// <summary>
+    /// Decides a put that is a command of its own. A transaction calls the checks and <see cref="Stage"/> itself.
+    /// </summary>
     public static Decision Decide(PutOperation put, StagedView state, bool wantsResult)
     {
-        // etcd looks at the lease first here, and at the key first inside a transaction.
+        // The order follows etcd, which checks the lease first here, but the key first inside a transaction.
         LoomErrorCode refusal = CheckLease(put, state.Leases);
         if (refusal == 0)
         {
@@ -21,24 +27,33 @@ internal static class PutRule
         }
 
         PutResult? result = null;
-        refusal = refusal != 0 ? refusal : Stage(put, state, wantsResult, out result);
+        if (refusal == 0)
+        {
+            refusal = Stage(put, state, wantsResult, out result);
+        }
+
         return refusal != 0
             ? Decision.Refuse(refusal, state.Batch.BeginRevision)
             : new Decision(new Outcome(0, 0, state.Revision, 0), result);
     }
 
-    /// <summary>The lease must be there; one that is due and has not ended yet is.</summary>
+    /// <summary>
+    /// Returns LeaseNotFound if the put names a lease that does not exist, and otherwise 0. A lease that is due still
+    /// exists until an entry ends it.
+    /// </summary>
     public static LoomErrorCode CheckLease(PutOperation put, LeaseTable leases) =>
         put.Lease != LeaseId.None && !leases.TryFind(put.Lease.Number, out _) ? LoomErrorCode.LeaseNotFound : 0;
 
-    /// <summary>Keeping a value or lease needs one.</summary>
+    /// <summary>
+    /// Returns KeyNotFound if the put wants to keep the value or the lease of a key that does not exist, and otherwise
+    /// 0.
+    /// </summary>
     public static LoomErrorCode CheckKey(PutOperation put, IReadState state) =>
         (put.KeepValue || put.KeepLease) && !state.TryGetHead(put.Key, out _) ? LoomErrorCode.KeyNotFound : 0;
 
-    /// <summary>
-    /// Returns a refusal, or 0. KeyNotFound: the key that the put wants to keep something of is gone, which only an earlier
-    /// operation of the same transaction can bring about.
-    /// </summary>
+    /// <summary>Stages the new version of the key in the batch.</summary>
+    /// <returns>0, or the code of a refusal. KeyNotFound means that the put wants to keep the value or lease of a key
+    /// that an earlier operation of the same transaction has deleted.</returns>
     public static LoomErrorCode Stage(PutOperation put, StagedView state, bool wantsResult, out PutResult? result)
     {
         result = null;
@@ -61,9 +76,13 @@ internal static class PutRule
         }
 
         ReadOnlyMemory<byte> value = put.KeepValue ? previous!.Value : put.Value;
-        if (put.Adds && Add(previous, ref value, state) is not 0 and var refusal)
+        if (put.Adds)
         {
-            return refusal;
+            LoomErrorCode refusal = Add(previous, ref value, state);
+            if (refusal != 0)
+            {
+                return refusal;
+            }
         }
 
         bool exists = state.TryGetHeadToPut(put.Key, out KeyHead head);
@@ -82,10 +101,14 @@ internal static class PutRule
         return 0;
     }
 
-    /// <summary>Turns the amount in <paramref name="value"/> into the sum. A missing key counts as 0.</summary>
+    /// <summary>
+    /// Adds the amount in <paramref name="value"/> to the key's stored number, and replaces <paramref name="value"/>
+    /// with the sum. A missing key counts as 0. Returns the code of a refusal, or 0.
+    /// </summary>
     private static LoomErrorCode Add(KeyValue? previous, ref ReadOnlyMemory<byte> value, StagedView state)
     {
-        if ((previous is null ? 0 : StoredNumber.Read(previous.Value.Span)) is not { } stored)
+        long? number = previous is null ? 0 : StoredNumber.Read(previous.Value.Span);
+        if (number is not { } stored)
         {
             return LoomErrorCode.UnreadableRecord;
         }
@@ -96,7 +119,8 @@ internal static class PutRule
             return LoomErrorCode.Overflow;
         }
 
-        (state.Sum, value) = ((long)sum, StoredNumber.Write((long)sum));
+        state.Sum = (long)sum;
+        value = StoredNumber.Write((long)sum);
         return 0;
     }
 }

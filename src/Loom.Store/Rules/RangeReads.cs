@@ -3,22 +3,25 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>A key that a query may return.</summary>
-/// <param name="Head">What is known of its version.</param>
-/// <param name="Key">The key itself, where the response needs no more; else null.</param>
+/// <summary>A key that a query may return, before its record is read.</summary>
+/// <param name="Head">What the index knows of the key's version.</param>
+/// <param name="Key">The key's bytes if the response needs nothing from the record, and otherwise null.</param>
 internal readonly record struct ChosenKey(KeyHead Head, byte[]? Key);
 
 /// <summary>
-/// Reads the pairs of a range a page at a time (<see cref="ResponsePage"/>), so that what is read and not returned is
-/// never more than a page.
-/// Keys without values come from the index, unless a lease or a number stands in the record alone.
+/// Reads the key-value pairs of a range one <see cref="ResponsePage"/> at a time, so that it never holds more than a
+/// page that it will not return. A query for keys only is served from the index, unless a key's lease or numbers are
+/// only in its record.
 /// </summary>
 internal static class RangeReads
 {
-    /// <summary>A <see cref="ChosenKey"/>, without the key, and the number that sorts it.</summary>
+    /// <summary>The bytes that a <see cref="ChosenKey"/> and its sort number take, without the key itself.</summary>
     public const long ChosenBytes = 80;
 
-    /// <summary>Adds the first pairs in the order of their keys, ascending or descending, up to the limit. It returns false if there may be more.</summary>
+    /// <summary>
+    /// Adds the first pairs of a range in key order, ascending or descending, up to the query's limit. Returns false if
+    /// there may be more.
+    /// </summary>
     public static bool InKeyOrder<TState>(RangeQuery query, TState state, List<KeyValue> pairs)
         where TState : IReadState
     {
@@ -40,7 +43,7 @@ internal static class RangeReads
                 return false;
             }
 
-            // As an end, the key 00 would mean "no end". It is the smallest of all keys, so none is left before it.
+            // As the end of a range, the key 00 would mean "no end". It is the smallest key, so none is left before it.
             if (isDescending && last is [0])
             {
                 return true;
@@ -51,8 +54,8 @@ internal static class RangeReads
     }
 
     /// <summary>
-    /// Runs reads of single keys (<see cref="RangeRule.IsGet"/>), and fetches their records together. From a cold disk, the
-    /// records then come side by side, and not one after the other.
+    /// Runs several reads of single keys (<see cref="RangeRule.IsGet"/>), and fetches their records together. A cold
+    /// disk then reads them in parallel, and not one after the other.
     /// </summary>
     public static OperationResult[] Together(IReadOnlyList<Operation> gets, IReadState state)
     {
@@ -84,8 +87,9 @@ internal static class RangeReads
     }
 
     /// <summary>
-    /// The first keys of a range in key order, with the numbers that filters and sorts need; limit 0: all. Keys below the
-    /// query's lowest revision are only counted, so a caller that asks for the news of a long range pays for those alone.
+    /// Collects the first keys of a range in key order, with the numbers that filters and sorts need. A limit of 0
+    /// means all keys. Keys below the query's min mod revision are only counted, so a caller that asks for the recent
+    /// changes of a large range pays only for those.
     /// </summary>
     public static (List<ChosenKey> Chosen, long Count) Choose<TState>(RangeQuery query, long limit, TState state)
         where TState : IReadState
@@ -101,7 +105,7 @@ internal static class RangeReads
         return (walk.Chosen, walk.Count);
     }
 
-    /// <summary>Adds the pairs of chosen keys, in their order.</summary>
+    /// <summary>Reads the pairs of the chosen keys, and adds them in the same order.</summary>
     public static void Read<TState>(RangeQuery query, IEnumerable<ChosenKey> chosen, TState state, List<KeyValue> pairs)
         where TState : IReadState
     {
@@ -118,7 +122,8 @@ internal static class RangeReads
     }
 
     /// <summary>
-    /// Takes the values out of pairs. The key is a slice of its record, which would stay as long as the key.
+    /// Removes the values from pairs, if only keys are wanted. Each key is copied, because it is a slice of its record
+    /// and would keep the value in memory.
     /// </summary>
     public static void StripIf(bool isKeysOnly, List<KeyValue> pairs)
     {
@@ -130,7 +135,9 @@ internal static class RangeReads
 
     public static KeyValue Strip(KeyValue pair) => pair with { Key = pair.Key.ToArray(), Value = default };
 
-    /// <summary>The numbers of versions of which the index knows the place alone, from their records.</summary>
+    /// <summary>
+    /// Reads the create revision and version from the records, for those keys of which the index does not know them.
+    /// </summary>
     private static void Learn<TState>(List<ChosenKey> chosen, TState state)
         where TState : IReadState
     {
@@ -165,7 +172,7 @@ internal static class RangeReads
         }
     }
 
-    /// <summary>Fills a page.</summary>
+    /// <summary>Walks the index until a page is full or the limit is reached.</summary>
     private struct Walk(ResponsePage page, bool isKeysOnly, long limit) : IKeyVisitor
     {
         /// <summary>The key with which the page became full. It is null if the range has ended first.</summary>

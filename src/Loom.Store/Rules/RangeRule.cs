@@ -2,15 +2,20 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// A range query as late etcd 3.5 serves it, its quirks included: the count ignores limit and filters; a sort by anything
-/// but the key, or any filter, looks at everything before the cut;
-/// a sort target without an order sorts ascending, but only what the limit let through in key order.
-/// </summary>
+/// <summary>Runs a range query as late versions of etcd 3.5 do, including their quirks.</summary>
+/// <remarks>
+/// <list type="bullet">
+/// <item>The count ignores the limit and the filters.</item>
+/// <item>A filter, or a sort by anything but the key, looks at all keys before the limit is applied.</item>
+/// <item>A sort target without an order sorts ascending, but only those keys that the limit has let through in key
+/// order.</item>
+/// </list>
+/// </remarks>
 internal static class RangeRule
 {
     /// <summary>
-    /// Refusal by revision of a query of its own (inside a transaction: <see cref="TransactionRule"/>).
+    /// Returns FutureRevision or Compacted if a query cannot read this revision, or else 0. For a query inside a
+    /// transaction, <see cref="TransactionRule"/> checks that.
     /// </summary>
     public static LoomErrorCode CheckRevision(long revision, IReadState state)
     {
@@ -60,14 +65,14 @@ internal static class RangeRule
     }
 
     /// <summary>
-    /// Whether the response is chosen among all keys of the range, and does not just follow their order.
+    /// Returns whether a query must filter or sort the keys of its range, and cannot simply take them in key order.
     /// </summary>
     public static bool IsChosen(RangeQuery query) =>
         query.SortTarget != SortTarget.Key
         || query.SortOrder is not (SortOrder.None or SortOrder.Ascend or SortOrder.Descend)
         || query.IsFiltered;
 
-    /// <summary>Whether a query asks for one key with its value, and nothing else.</summary>
+    /// <summary>Returns whether a query asks for one key with its value, and nothing else.</summary>
     public static bool IsGet(RangeQuery query) =>
         query is { Range.IsSingle: true, KeysOnly: false, CountOnly: false } && !IsChosen(query);
 
@@ -82,13 +87,15 @@ internal static class RangeRule
     private static SortOrder OrderOf(RangeQuery query) =>
         query.SortTarget != SortTarget.Key && query.SortOrder == SortOrder.None ? SortOrder.Ascend : query.SortOrder;
 
-    /// <summary>Filters, sorts and cuts by what the index knows, and reads only what is left.</summary>
+    /// <summary>
+    /// Filters, sorts and limits the keys by what the index knows, and then reads only the records that are left.
+    /// </summary>
     private static RangeResult RunChosen<TState>(RangeQuery query, SortOrder order, bool isFiltered, TState state)
         where TState : IReadState
     {
         bool fetchesAll = query.Limit <= 0 || query.SortOrder != SortOrder.None || isFiltered;
 
-        // One more than asked for tells whether there is more. (A limit of long.MaxValue stays one.)
+        // Fetching one key more than the limit shows whether there are more. A limit of long.MaxValue would overflow.
         long limit =
             fetchesAll ? 0
             : query.Limit == long.MaxValue ? query.Limit
@@ -106,7 +113,7 @@ internal static class RangeRule
         bool more = query.Limit > 0 && chosen.Count > query.Limit;
         if (isByValue)
         {
-            // Nothing but the values tells their order, so all of them are held.
+            // Only the values themselves give this order, so all of them must be read and held.
             RangeReads.Read(reading, chosen, state, pairs);
             SortByValue(order, pairs);
             Cut(query, pairs);
@@ -146,8 +153,8 @@ internal static class RangeRule
         }
     }
 
-    // etcd's sort is unstable: any order of equals is right. Ours ends ties by key, so that every replica returns
-    // alike.
+    // etcd's sort is unstable, so any order of ties is right. We break ties by key, so that every replica returns the
+    // same.
     private static IEnumerable<ChosenKey> Sort(SortTarget target, SortOrder order, List<ChosenKey> chosen)
     {
         if (
@@ -158,7 +165,7 @@ internal static class RangeRule
             return chosen;
         }
 
-        // Sorted are the numbers and not the keys: those are large to move.
+        // Sort the numbers and not the chosen keys, which are expensive to move.
         int sign = order == SortOrder.Ascend ? 1 : -1;
         (long Number, int Place)[] places = new (long Number, int Place)[chosen.Count];
         for (int i = 0; i < places.Length; i++)

@@ -3,13 +3,15 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What a response holds in memory, about, by what the index knows. Nothing is read and nothing is kept, however large
-/// it is: this runs for responses that were just refused for their size, and many may be at a time.
+/// Estimates the bytes of memory that a response takes, from the index alone. It reads no record and keeps nothing,
+/// however large the response is, because it runs for responses that were just refused for their size, perhaps many at
+/// a time.
 /// </summary>
 internal static class RangeWeight
 {
     /// <summary>
-    /// Of a query. Where a sort decides what the limit lets through, as many as those of the largest pairs.
+    /// Returns the estimate for a query. If a sort decides which keys pass the limit, each is assumed to be as large as
+    /// the largest.
     /// </summary>
     public static long Of(RangeQuery query, in ReadView state)
     {
@@ -28,7 +30,7 @@ internal static class RangeWeight
         return Math.Min(cut, scale.Bytes) + (isChosen ? scale.Keys * RangeReads.ChosenBytes : 0);
     }
 
-    /// <summary>Of a read-only transaction: of its larger branch.</summary>
+    /// <summary>Returns the estimate for a read-only transaction, which is that of its larger branch.</summary>
     public static long Of(Transaction transaction, in ReadView state) =>
         Math.Max(Of(transaction.Success, state), Of(transaction.Failure, state));
 

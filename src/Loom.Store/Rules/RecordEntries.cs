@@ -3,27 +3,34 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// Gives the records that a command has written their index entries (<see cref="IndexRule"/>). Each record has one key
-/// that lists its entries. The old entries are found there, and never computed from the old value. So they go even if the
-/// selector has changed, or the record is deleted by a caller that knows nothing of indexes.
-/// </summary>
-/// <param name="keys">The map.</param>
-/// <param name="indexes">Its indexes after the command.</param>
-/// <param name="state">With the writes of the command.</param>
+/// <summary>Updates the index entries of the records that a command has written (<see cref="IndexRule"/>).</summary>
+/// <remarks>
+/// Each record has one key that lists its entries. The old entries are found in that list, and never computed from the
+/// old value. So they are deleted even if the selector has changed, or if the record is deleted by a caller that knows
+/// nothing of indexes.
+/// </remarks>
+/// <param name="keys">The key layout of the map.</param>
+/// <param name="indexes">The map's indexes after the command.</param>
+/// <param name="state">The state, with the command's own writes staged.</param>
 internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedView state)
 {
-    /// <summary>Values of up to so many bytes in all are searched. Only more are worth a table.</summary>
+    /// <summary>
+    /// Values of up to this many bytes in total are searched linearly. Only more are worth a sorted set.
+    /// </summary>
     private const int FewValuesBytes = 256;
 
     private readonly List<NewUniqueValue> toCheck = [];
 
-    // The new list of the present record: the id and the values of each index in which it has any.
+    // The new list of the current record: the id and the values of each index in which it has any.
     private readonly List<ReadOnlyMemory<byte>> listParts = [];
     private bool isTooLong;
 
-    /// <summary>Makes the entries of a record follow what the command has done to it. Returns a refusal, or 0.</summary>
-    /// <remarks>The writes go to <see cref="StagedView.Derived"/>, which the caller flushes after the last record.</remarks>
+    /// <summary>
+    /// Makes the entries of a record follow what the command has done to it. Returns a refusal, or 0.
+    /// </summary>
+    /// <remarks>
+    /// The writes go to <see cref="StagedView.Derived"/>, which the caller flushes after the last record.
+    /// </remarks>
     public LoomErrorCode Update(ReadOnlyMemory<byte> record)
     {
         ReadOnlyMemory<byte> id = keys.IdOf(record);
@@ -57,7 +64,10 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         return isTooLong ? LoomErrorCode.RequestTooLarge : 0;
     }
 
-    /// <summary>Checks the values that records have newly got, against the state after all updates. Returns a refusal, or 0.</summary>
+    /// <summary>
+    /// Checks that the values which records have newly got in unique indexes are not taken, in the state after all
+    /// updates. Returns the code of a refusal, or 0.
+    /// </summary>
     public LoomErrorCode CheckUnique()
     {
         if (toCheck.Count == 0)
@@ -106,11 +116,15 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     private static bool MayLack(IndexedWrite kind, IndexState index) =>
         kind is IndexedWrite.Correction or IndexedWrite.Reindex || (kind == IndexedWrite.Declared && !index.IsEnforced);
 
-    /// <summary>Returns the values that the record has in the index afterwards, as <see cref="PackedParts"/>.</summary>
+    /// <summary>
+    /// Updates the entries of one record in one index, and returns its values there afterwards, as
+    /// <see cref="PackedParts"/>.
+    /// </summary>
     /// <param name="index">The index.</param>
-    /// <param name="id">The record.</param>
-    /// <param name="old">What its list has for this index.</param>
-    /// <param name="put">What its put has brought, or null if it is deleted.</param>
+    /// <param name="id">The record's id.</param>
+    /// <param name="old">The values that the record's list has for this index.</param>
+    /// <param name="put">The indexed values that the record's put has brought, or null if the record is
+    /// deleted.</param>
     private ReadOnlyMemory<byte> Update(
         IndexState index,
         ReadOnlyMemory<byte> id,
@@ -141,7 +155,9 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         return next;
     }
 
-    /// <summary>Deletes the entries of the values that are in <paramref name="old"/>, and not in <paramref name="next"/>.</summary>
+    /// <summary>
+    /// Deletes the entries of the values that are in <paramref name="old"/>, and not in <paramref name="next"/>.
+    /// </summary>
     private void DeleteGone(
         IndexState index,
         ReadOnlyMemory<byte> id,
@@ -167,7 +183,10 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         }
     }
 
-    /// <summary>Also a value that the old list has may lack its entry, because the index was dropped and defined again.</summary>
+    /// <summary>
+    /// Adds the entry of a value unless it exists. Even a value in the old list may lack its entry, because the index
+    /// may have been dropped and defined again.
+    /// </summary>
     private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> value, in IndexedValues put)
     {
         byte[] entry = MapKeys.EntryAfter(index.EntryPrefix, value.Span, id.Span);
@@ -207,8 +226,8 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// While a deployment changes a unique index, the old servers write into its old form, which has the same name. The
-    /// value must be free in both.
+    /// Returns whether another record has a unique value. While a deployment changes a unique index, the old servers
+    /// still write into its old form, which has the same name. So the value must be free in both.
     /// </summary>
     private bool IsTaken(NewUniqueValue wanted)
     {
@@ -230,8 +249,9 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// Only an enforced index waits for its pending records, which are then an operator's few. Before that, old servers
-    /// add marks all the time, and the new ones would never get a write through.
+    /// Returns whether an enforced index has pending records that the writer has not seen. Those are then only a few,
+    /// written by an operator. Before the index is enforced they do not count, because old servers add them all the
+    /// time, and the new servers would never get a write through.
     /// </summary>
     private bool HasUnseenPending(IndexState index, long seen) =>
         index.IsEnforced

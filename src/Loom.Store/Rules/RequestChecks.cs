@@ -5,11 +5,13 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What makes a request impossible whatever the state: checked before a proposal, so that the log stays clean, and
-/// again in apply. Order as in etcd: the first fault found is the response.
-/// In two steps: <see cref="CheckForm"/> costs no more than reading the request, so it may
-/// come before the caller is known; <see cref="CheckKeys"/> sorts the keys, and comes after.
+/// Finds the faults that make a request invalid in any state. The checks run before the proposal, to keep the log
+/// clean, and again in apply. They have etcd's order, and the first fault is reported.
 /// </summary>
+/// <remarks>
+/// There are two steps. <see cref="CheckForm"/> costs no more than reading the request, so it may run before the caller
+/// is known. <see cref="CheckKeys"/> sorts the keys, and runs afterwards.
+/// </remarks>
 internal static class RequestChecks
 {
     private static readonly RequestError Duplicate = new(LoomErrorCode.DuplicateKey);
@@ -29,10 +31,10 @@ internal static class RequestChecks
         "a lease lives at least one second. Ask for more"
     );
 
-    /// <summary>Both steps, as apply asks.</summary>
+    /// <summary>Runs both steps, as apply does. Returns the first fault, or null.</summary>
     public static RequestError? Check(Command command) => CheckForm(command) ?? CheckKeys(command);
 
-    /// <summary>The fault of a transaction that writes a key twice.</summary>
+    /// <summary>Returns a fault if the command is a transaction that writes a key twice, or else null.</summary>
     public static RequestError? CheckKeys(Command command) =>
         command is TransactionCommand { Transaction: { } transaction } && WritesKeyTwice(transaction)
             ? Duplicate
@@ -62,7 +64,10 @@ internal static class RequestChecks
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>The transactions of a group may write the same key, because each has its own revision.</summary>
+    /// <summary>
+    /// Returns whether a transaction writes a key twice. Those of a group are checked one by one: they may write the
+    /// same key, because each has its own revision.
+    /// </summary>
     private static bool WritesKeyTwice(Transaction transaction) =>
         transaction.IsGroup
             ? Enumerable

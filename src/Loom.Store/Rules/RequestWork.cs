@@ -6,22 +6,23 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What applying a command costs beyond its own length, while all writes of the cluster wait for it: keys that are
-/// looked at, and bytes of records that are read or returned.
-/// It is counted against the published state before the command is proposed, in the index alone where that knows. Apply
-/// refuses nothing for it: an entry must have the same outcome at every replay.
+/// Bounds the work of applying one command, because all other writes of the cluster wait meanwhile. It counts the keys
+/// that the command looks at, and the bytes of records that it reads or returns.
 /// </summary>
 /// <remarks>
-/// The state may grow before the command is applied, but by no more than is in flight (P5). Both branches count,
-/// because which one will run is not known. One delete of any size is free, as on etcd: it costs each of its keys once.
-/// So are a few reads of single keys: ordinary commands look nothing up here.
+/// <para>The work is counted against the published state before the command is proposed, from the index alone where
+/// possible. Apply itself refuses nothing for it, because an entry must have the same outcome in every replay. The
+/// state may grow until then, but only by what is in flight (rule P5).</para>
+/// <para>Both branches of a transaction count, because it is not known yet which will run. As in etcd, one delete of
+/// any size is free, because it touches each of its keys once. A few reads of single keys are free too, so ordinary
+/// commands look nothing up here.</para>
 /// </remarks>
 internal ref struct RequestWork(ReadView state)
 {
-    /// <summary>Keys that a command may look at, at less than 100 ns each.</summary>
+    /// <summary>The max number of keys that a command may look at. Each takes less than 100 ns.</summary>
     public const long MaxKeys = 1_000_000;
 
-    /// <summary>Bytes of records that it may read.</summary>
+    /// <summary>The max bytes of records that a command may read.</summary>
     public const long MaxBytes = 64 << 20;
 
     private const int FreeReads = 4;
@@ -31,14 +32,14 @@ internal ref struct RequestWork(ReadView state)
     private long largestDelete;
     private int reads;
 
-    /// <summary>Whether a command is within the budget.</summary>
+    /// <summary>Returns whether a command is within both limits.</summary>
     public static bool Allows(Command command, in ReadView state) =>
         command switch
         {
             TransactionCommand transaction => new RequestWork(state).Add(transaction.Transaction),
             DeleteCommand delete => !delete.Delete.IncludePrevious || new RequestWork(state).Add(delete.Delete),
 
-            // These look at no more than they name.
+            // These look only at the keys that they name.
             PutCommand or ControlCommand => true,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
@@ -100,15 +101,16 @@ internal ref struct RequestWork(ReadView state)
 
     private bool Add(RangeQuery query)
     {
-        // What the index decides is read only as far as the limit lets it through (RangeRule). In key order that can be
-        // summed; otherwise few records are as free as single keys, and many count as all.
+        // If the index decides which keys pass the limit, only their records are read (see RangeRule). In key order we
+        // can add those up. In any other order a small limit is free, like single keys, and a large one counts as all
+        // records.
         bool isByValue = query.SortTarget == SortTarget.Value;
         bool isInKeyOrder =
             query.SortTarget == SortTarget.Key
             && query.SortOrder is SortOrder.None or SortOrder.Ascend
             && !query.IsFiltered;
 
-        // Of an old revision the index may not know what decides, and then every record is read for it.
+        // At an old revision the index may lack the numbers that decide, and then every record is read.
         bool isFree =
             !isByValue
             && query.Revision.Number <= 0
@@ -156,8 +158,8 @@ internal ref struct RequestWork(ReadView state)
                 }
                 catch (RecordGoneException)
                 {
-                    // Compaction has passed the revision that is asked for, and apply refuses that without reading.
-                    // What else the command does still counts: its conditions run before that.
+                    // Compaction has passed the requested revision, so apply will refuse the query without reading. The
+                    // rest of the command still counts, because its conditions run before that.
                     return;
                 }
 
@@ -179,8 +181,8 @@ internal ref struct RequestWork(ReadView state)
     }
 
     /// <summary>
-    /// Sums what the records weigh, until it is too much, or a page of them must be read for that. Of keys alone a
-    /// record is read only where it has something that the index does not know, such as its lease.
+    /// Adds up the sizes of records, until the sum is too large or a page of them must be read to learn their sizes. In
+    /// a query for keys only, a record counts only if it has something that the index does not know, such as its lease.
     /// </summary>
     private struct Weigher(long bytes, long limit, bool isKeysOnly) : IKeyVisitor
     {
@@ -188,7 +190,7 @@ internal ref struct RequestWork(ReadView state)
 
         public long Bytes { get; private set; } = bytes;
 
-        /// <summary>Keys that the limit still lets through; 0: there is none.</summary>
+        /// <summary>The number of keys that the limit still lets through, or 0 if there is no limit.</summary>
         public long Left { get; private set; } = limit;
 
         public List<RecordKey>? Unknown { get; private set; }

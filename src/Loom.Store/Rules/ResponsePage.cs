@@ -3,38 +3,42 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// Keys of a response, in its order, whose records are read together. What is read and not returned (values of "keys
-/// only") is never more than a page.
-/// It keeps of each key only what is needed to read it: most responses are a few small pairs, and what is gathered for
-/// them costs as much as reading them.
-/// </summary>
-/// <param name="isKeysOnly">The response is without values.</param>
+/// <summary>Collects the next keys of a response, in order, so that their records can be read together.</summary>
+/// <remarks>
+/// A page is bounded, so a query for keys only never holds more than a page of values that it will not return. For each
+/// key the page keeps only what is needed to read it, because most responses are a few small pairs, for which the
+/// bookkeeping costs as much as the reading.
+/// </remarks>
+/// <param name="isKeysOnly">True if the response has no values.</param>
 internal sealed class ResponsePage(bool isKeysOnly)
 {
     public const int MaxBytes = 1 << 20;
     private const int MaxKeys = 256;
 
-    /// <summary>What counts for a record whose size the index does not know: an older version.</summary>
+    /// <summary>
+    /// The size that is assumed for the record of an older version, whose size the index does not know.
+    /// </summary>
     public const int UnknownBytes = MaxBytes / 16;
 
     private readonly List<RecordKey> places = new(isKeysOnly ? 0 : 32);
 
-    // Of a response without values: the pairs for which the index is enough; null where the record is read.
+    // In a response without values, this has each pair for which the index is enough, and null where the record must be
+    // read.
     private readonly List<KeyValue?>? known = isKeysOnly ? [] : null;
 
-    // Where in the page the size of a pair is known only when it is read.
+    // The positions in the page whose size is known only after reading.
     private List<int>? unsized;
 
-    // Bytes that the response is known to hold, and those that are only read for it or are guessed.
+    // The bytes that the response is known to hold, and those that are only guessed, or read and not returned.
     private long held;
     private long passing;
 
     public int Count => known is null ? places.Count : known.Count;
 
-    /// <summary>Takes the next key. False: the page is full with it.</summary>
-    /// <param name="head">Its version.</param>
-    /// <param name="key">The key, where the response needs no record (<see cref="KeyIfAll"/>); else null.</param>
+    /// <summary>Adds the next key. Returns false if the page is full with it.</summary>
+    /// <param name="head">The key's version.</param>
+    /// <param name="key">The key's bytes if the response needs no record (<see cref="KeyIfAll"/>), and otherwise
+    /// null.</param>
     public bool Add(in KeyHead head, byte[]? key)
     {
         if (known is null && head.Mark.Bytes > 0)
@@ -68,15 +72,15 @@ internal sealed class ResponsePage(bool isKeysOnly)
     }
 
     /// <summary>
-    /// The key, if a response without values is complete from the index. Only newest versions say whether they have a
-    /// lease.
+    /// Returns a copy of the key if the index has all that a response without values needs, or else null. That takes a
+    /// newest version without a lease, because the index knows only of the newest whether it has one.
     /// </summary>
     public static byte[]? KeyIfAll(bool isKeysOnly, ReadOnlySpan<byte> key, in KeyHead head) =>
         isKeysOnly && head.IsKnown && head.Mark is { Bytes: > 0, HasLease: false } ? key.ToArray() : null;
 
     /// <summary>
-    /// Adds the pairs of the page, and empties it. What they take counts before they are read, as far as the index
-    /// knows it.
+    /// Reads the pairs of the page into a list, and empties the page. Their size is charged to the response before they
+    /// are read, as far as the index knows it.
     /// </summary>
     public void MoveTo<TState>(TState state, List<KeyValue> pairs)
         where TState : IReadState

@@ -4,10 +4,13 @@ using Loom.Store.Model;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// By how much a command may make the state larger, as etcd reckons it: 256 bytes and key and value per put, 64 per
-/// lease; a transaction costs what the larger of its branches does, whichever will run. Zero: it is admitted from the
-/// reserve (S6). A delete adds a tombstone, but is how space comes back.
+/// Estimates by how many bytes a command may enlarge the state, as etcd does: a put costs its key, its value and 256
+/// bytes, a lease costs 64, and a transaction costs as much as its larger branch.
 /// </summary>
+/// <remarks>
+/// A command that costs 0 is admitted even when space has run out (rule S6). That includes a delete: it adds a
+/// tombstone, but it is the way to get space back.
+/// </remarks>
 internal static class SpaceCost
 {
     private const int PutOverheadBytes = 256;
@@ -36,7 +39,10 @@ internal static class SpaceCost
 
     private static long Of(PutOperation put) => PutOverheadBytes + put.Key.Length + put.Value.Length + OfEntries(put);
 
-    /// <summary>Each indexed value may become an entry, and stands once more in the record's list of entries.</summary>
+    /// <summary>
+    /// Returns the cost of a put's index entries. Each indexed value may become an entry, and is stored once more in
+    /// the record's list of entries.
+    /// </summary>
     private static long OfEntries(PutOperation put) =>
         put.IndexedValues.IsEmpty
             ? 0
@@ -44,7 +50,7 @@ internal static class SpaceCost
                 + ((IndexedValues.Read(put.IndexedValues)?.Indexes.ValueCount ?? 0) + 1L)
                     * (PutOverheadBytes + put.Key.Length);
 
-    // etcd does not look into nested transactions, so that puts in them pass a full store. Ours count.
+    // etcd ignores nested transactions here, so their puts get past a full store. We count them.
     private static long Of(Transaction transaction) => Math.Max(Of(transaction.Success), Of(transaction.Failure));
 
     private static long Of(IReadOnlyList<Operation> branch)

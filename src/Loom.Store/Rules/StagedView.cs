@@ -5,56 +5,61 @@ using Loom.Store.State;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// The state that an entry decides on: everything applied before it, under what it has staged so far. The applier's
-/// thread only.
-/// Reads of the newest state see the batch; reads of an old revision are of history and never do.
+/// The state as a rule sees it while it decides an entry: all that was applied before, overlaid with what the entry has
+/// staged so far. Only the applier's thread uses it.
 /// </summary>
-/// <param name="index">Keys.</param>
-/// <param name="records">Their records.</param>
-/// <param name="leases">The leases before the entry: none of its changes is in there yet.</param>
+/// <remarks>
+/// Reads of the newest state see the staged changes, so a later operation of a transaction sees the earlier ones. Reads
+/// of an old revision never see them.
+/// </remarks>
+/// <param name="index">The key index.</param>
+/// <param name="records">The records of the keys.</param>
+/// <param name="leases">The leases before the entry, without any of its changes.</param>
 internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTable leases) : IReadState
 {
     private Dictionary<ReadOnlyMemory<byte>, IndexedValues>? indexedValues;
 
     public WriteBatch Batch { get; } = new();
 
-    /// <summary>The puts of the entry that have brought values for indexes, in their order.</summary>
+    /// <summary>The entry's puts that have brought values for indexes, in their order.</summary>
     public List<PutOperation> IndexedPuts { get; } = [];
 
-    /// <summary>The indexes of each map when the entry comes.</summary>
+    /// <summary>The indexes that each map has before the entry.</summary>
     public InstalledIndexes Indexes => field ??= new(this);
 
-    /// <summary>Takes the writes that follow from the entry for the indexes of maps.</summary>
+    /// <summary>Collects the writes that follow from the entry for the indexes of maps.</summary>
     public DerivedWrites Derived => field ??= new(this, index);
 
     public long Revision => Batch.Revision;
 
     public long CompactRevision { get; private set; } = -1;
 
-    /// <summary>The alarms that are active when the entry comes.</summary>
+    /// <summary>The alarms that are active before the entry.</summary>
     public AlarmTable Alarms { get; private set; } = AlarmTable.Empty;
 
     public LeaseTable Leases => leases;
 
-    /// <summary>Users and roles when the entry comes.</summary>
+    /// <summary>The users and roles before the entry.</summary>
     public AuthState Auth { get; private set; } = AuthState.Initial;
 
-    /// <summary>The import that runs when the entry comes, or null.</summary>
+    /// <summary>The import that is running before the entry, or null.</summary>
     public ImportState? Import { get; set; }
 
-    /// <summary>Cluster time of the entry (T5).</summary>
+    /// <summary>
+    /// The cluster time of the entry, in nanoseconds. It is the only clock that rules may use (rule T5).
+    /// </summary>
     public long ClusterTime { get; private set; }
 
-    /// <summary>Term of the entry: of the leader that took it into the log.</summary>
+    /// <summary>The term of the leader that appended the entry to the log.</summary>
     public long Term { get; private set; }
 
-    /// <summary>Index of the entry.</summary>
+    /// <summary>The entry's index in the log.</summary>
     public long EntryIndex { get; private set; }
 
-    /// <summary>Keys that the entry has looked at so far.</summary>
+    /// <summary>The number of keys that the entry has looked at so far.</summary>
     public long KeysSeen { get; private set; }
 
-    /// <summary>What the entry's last put that adds has written.</summary>
+    /// <summary>The sum that the entry's last adding put (an increment) has written.</summary>
     public long Sum { get; set; }
 
     public void Begin(
@@ -91,8 +96,9 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     }
 
     /// <summary>
-    /// As <see cref="TryGetHead"/>, for a key that the entry is about to put. No entry puts a key twice
-    /// (<see cref="DuplicateKeys"/>), so only a delete can have staged it. Without one, the batch need not be searched.
+    /// Does the same as <see cref="TryGetHead"/>, but faster, for a key that the entry is about to put. No entry puts a
+    /// key twice (<see cref="DuplicateKeys"/>), so only a delete can have staged the key. Without a delete, the batch
+    /// need not be searched.
     /// </summary>
     public bool TryGetHeadToPut(ReadOnlyMemory<byte> key, out KeyHead head) =>
         Batch.Deletes ? TryGetHead(key, out head) : index.TryGetNewest(key.Span, out head) && !head.IsDeleted;
@@ -117,7 +123,10 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     }
 
     /// <inheritdoc/>
-    /// <remarks>The table of leases is that of before the entry, as the conditions are that ask.</remarks>
+    /// <remarks>
+    /// The table of leases is the one before the entry. That fits the conditions that ask, because they run before any
+    /// write.
+    /// </remarks>
     public bool TryGetLease(ReadOnlySpan<byte> key, in KeyHead head, out long lease)
     {
         lease = head.Mark.HasLease ? leases.LeaseOf(key) : 0;
@@ -138,7 +147,10 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return all.Keys;
     }
 
-    /// <summary>An entry's responses are bounded by its budget, which is the same on every member.</summary>
+    /// <summary>
+    /// Does nothing. The responses of an entry are already bounded by <see cref="RequestWork"/>, whose limits are the
+    /// same on every member.
+    /// </summary>
     public void Hold(long bytes) { }
 
     public void Hold(KeyRange range, long revision, long limit, long bytesOfEach) { }
@@ -188,7 +200,10 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         }
     }
 
-    /// <summary>Those that this entry staged come from the batch.</summary>
+    /// <summary>
+    /// Adds the pairs at these positions. Those that this entry has staged come from the batch, and the others from the
+    /// records.
+    /// </summary>
     public void Read(ReadOnlySpan<RecordKey> places, List<KeyValue> pairs)
     {
         while (!places.IsEmpty)
@@ -233,7 +248,9 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return Batch.Changes.Count - before;
     }
 
-    /// <summary>What the entry's put of a key has brought for the indexes. Ask when all puts are staged.</summary>
+    /// <summary>
+    /// Returns the indexed values that the entry's put of a key has brought. Call it only after all puts are staged.
+    /// </summary>
     public IndexedValues IndexedValuesOf(ReadOnlyMemory<byte> key)
     {
         if (indexedValues is null)
@@ -249,7 +266,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return indexedValues.GetValueOrDefault(key, IndexedValues.None);
     }
 
-    /// <summary>The first live keys of a range, with what the entry has staged.</summary>
+    /// <summary>Returns the first live keys of a range, taking the staged changes into account.</summary>
     public List<ReadOnlyMemory<byte>> Keys(KeyRange range, int limit = int.MaxValue)
     {
         List<ReadOnlyMemory<byte>> keys = [];
@@ -258,7 +275,9 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return keys;
     }
 
-    /// <summary>The keys of a range that were live before the entry. That needs no search among the staged changes.</summary>
+    /// <summary>
+    /// Returns the keys of a range that were live before the entry. That needs no search of the staged changes.
+    /// </summary>
     public List<ReadOnlyMemory<byte>> KeysBefore(KeyRange range)
     {
         List<ReadOnlyMemory<byte>> keys = [];
@@ -267,7 +286,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return keys;
     }
 
-    /// <summary>The first key of a range that was live before the entry, or null if there was none.</summary>
+    /// <summary>Returns the first key of a range that was live before the entry, or null if there was none.</summary>
     public byte[]? FirstKeyBefore(KeyRange range)
     {
         FirstKey first = default;
@@ -278,9 +297,8 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     private bool IsStaged(RecordKey at) => at.Main > Batch.BeginRevision;
 
     /// <summary>
-    /// History may hold versions that earlier entries of this batch of entries installed and that are not published
-    /// yet: they are shown to a walk of an old revision.
-    /// Readers cannot see them: the published revision is still lower.
+    /// Publishes the index before a walk of an old revision, which must see the versions that earlier entries of the
+    /// same batch have installed. Readers still cannot see those, because the published revision is lower.
     /// </summary>
     private void ShowHistory(long revision)
     {
@@ -318,7 +336,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     private struct Counter<TVisitor>(TVisitor visitor) : IKeyVisitor
         where TVisitor : struct, IKeyVisitor
     {
-        // A field: the visitor may be a struct that changes.
+        // This must be a field, because the visitor may be a mutable struct.
         public TVisitor Visitor = visitor;
 
         public long Keys { get; private set; }
@@ -340,7 +358,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         private int next;
         private bool ended;
 
-        // A field: the visitor may be a struct that changes.
+        // This must be a field, because the visitor may be a mutable struct.
         public TVisitor Visitor = visitor;
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)

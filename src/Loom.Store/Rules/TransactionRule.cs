@@ -4,11 +4,16 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>
-/// A transaction, in etcd's order of steps: all compares first, nested ones too, against the state before it; then,
-/// along the branches taken, what may refuse it (a conflict, puts, then the revisions of ranges); only then the operations, in
-/// order, later ones seeing earlier writes. One refusal and nothing is written.
-/// </summary>
+/// <summary>Decides a transaction, in etcd's order of steps. If any step refuses it, nothing is written.</summary>
+/// <remarks>
+/// <list type="bullet">
+/// <item>All conditions, including nested ones, are evaluated against the state before the transaction. That chooses
+/// the branches.</item>
+/// <item>The chosen branches are checked for a refusal: first a conflict, then the puts, then the revisions of
+/// ranges.</item>
+/// <item>Their operations run in order, and later ones see the writes of earlier ones.</item>
+/// </list>
+/// </remarks>
 internal static class TransactionRule
 {
     public static Decision Decide(Transaction transaction, StagedView state, bool wantsResult)
@@ -17,7 +22,7 @@ internal static class TransactionRule
         Choose(transaction, state, path);
         int at = 0;
 
-        // X1: a conflict comes first, because a stale read may be why a put names a key or a lease that is gone.
+        // A conflict comes first, because a stale read may be why a put names a key or a lease that is gone (rule X1).
         LoomErrorCode refusal = Check(transaction, state, path, ref at, static (operation, _) =>
             operation is ConflictOperation ? LoomErrorCode.Conflict : 0
         );
@@ -92,7 +97,10 @@ internal static class TransactionRule
     private static IReadOnlyList<Operation> Branch(Transaction transaction, bool held) =>
         held ? transaction.Success : transaction.Failure;
 
-    /// <summary>Which branch each transaction takes, in the order in which the branches meet them.</summary>
+    /// <summary>
+    /// Evaluates the conditions, and adds to <paramref name="path"/> which branch each transaction takes, in the order
+    /// in which the run will meet them.
+    /// </summary>
     private static void Choose(Transaction transaction, IReadState state, List<bool> path)
     {
         bool held = true;
@@ -145,8 +153,8 @@ internal static class TransactionRule
     }
 
     /// <summary>
-    /// Against the revision before the transaction: its own is still the future. Negative ones count as old, unlike
-    /// outside of a transaction.
+    /// Checks the revisions that the ranges ask for, against the revision before the transaction. So the transaction's
+    /// own revision counts as the future. A negative revision counts as old, unlike outside a transaction.
     /// </summary>
     private static LoomErrorCode CheckRanges(Transaction transaction, IReadState state, List<bool> path)
     {
@@ -161,7 +169,7 @@ internal static class TransactionRule
         });
     }
 
-    /// <summary>Returns a refusal, or 0.</summary>
+    /// <summary>Runs the operations of the chosen branch. Returns the code of a refusal, or 0.</summary>
     private static LoomErrorCode Run(
         Transaction transaction,
         IReadState reads,

@@ -4,26 +4,29 @@ using Loom.Store.State;
 
 namespace Loom.Store.Rules;
 
-/// <summary>What becomes of one lease.</summary>
-/// <param name="Lease">As it is from now on; of one that ends, as it was.</param>
-/// <param name="Ends">It is no more.</param>
+/// <summary>The change of one lease by an entry.</summary>
+/// <param name="Lease">The lease as it is from now on, or as it was if it ends.</param>
+/// <param name="Ends">True if the lease ends.</param>
 internal readonly record struct LeaseChange(Lease Lease, bool Ends);
 
 /// <summary>
-/// What one entry changes: staged by the machine, installed by the applier afterwards. Nothing of it is visible before.
-/// Invariant: all changes have main = <see cref="BeginRevision"/> + 1 and subs 0, 1, 2 …; a batch adds exactly one
-/// revision, or none when it changes nothing. Only an import brings its own revisions.
+/// The changes of one entry. The rules stage them here, and the applier installs them afterwards. Until then no reader
+/// can see them.
 /// </summary>
+/// <remarks>
+/// Invariant: all changes have the revision <see cref="BeginRevision"/> + 1, and the sub-revisions 0, 1, 2 and so on.
+/// So a batch adds exactly one revision, or none if it changes no key. Only an import brings its own revisions.
+/// </remarks>
 internal sealed class WriteBatch
 {
     private readonly List<Change> changes = [];
     private readonly List<LeaseChange> leases = [];
 
-    // Where the newest change of each key stands, as far as a look-up has needed it. Most entries never look.
+    // The position of each key's newest change. It is filled only when a look-up needs it, which most entries never do.
     private Dictionary<ReadOnlyMemory<byte>, int> newest = new(KeyEquality.Instance);
     private int hashed;
 
-    // The keys in order, as far as a look-up of a range has needed it.
+    // The keys in order. It is filled only when a look-up of a range needs it.
     private readonly SortedSet<ReadOnlyMemory<byte>> ordered = new(ByteOrder.Instance);
     private int sorted;
     private long? importedRevision;
@@ -31,10 +34,12 @@ internal sealed class WriteBatch
     /// <summary>The store's revision before the entry.</summary>
     public long BeginRevision { get; private set; }
 
-    /// <summary>A new compacted revision, or null.</summary>
+    /// <summary>The new compacted revision, or null if the entry does not compact.</summary>
     public long? CompactTo { get; set; }
 
-    /// <summary>All that is compacted after this entry must leave the files of each replica (S11).</summary>
+    /// <summary>
+    /// True if each replica must erase from its files all that is compacted after this entry (rule S11).
+    /// </summary>
     public bool Erases { get; set; }
 
     /// <summary>The alarms from now on, or null when they stay as they are.</summary>
@@ -44,17 +49,20 @@ internal sealed class WriteBatch
     public AuthState? Auth { get; set; }
 
     /// <summary>
-    /// Tokens that are given, or named as used. They are no part of the state: each member keeps its own.
+    /// The tokens that the entry issues or names as used. They are not part of the state, because each member has its
+    /// own table.
     /// </summary>
     public IReadOnlyList<TokenUse> Tokens { get; set; } = [];
 
-    /// <summary>The entry is a step of an import. Then <see cref="Import"/> is in force from now on.</summary>
+    /// <summary>
+    /// True if the entry is a step of an import. <see cref="Import"/> then replaces the state of the import.
+    /// </summary>
     public bool SetsImport { get; private set; }
 
-    /// <summary>Null: the import has finished.</summary>
+    /// <summary>The state of the import after the entry, or null if the import has finished.</summary>
     public ImportState? Import { get; private set; }
 
-    /// <summary>A tombstone is among the changes.</summary>
+    /// <summary>True if one of the changes is a tombstone.</summary>
     public bool Deletes { get; private set; }
 
     /// <summary>Leases that are granted, renewed or ended. They add no revision.</summary>
@@ -67,21 +75,21 @@ internal sealed class WriteBatch
     /// <summary>The revision after the changes so far.</summary>
     public long Revision => importedRevision ?? (changes.Count > 0 ? BeginRevision + 1 : BeginRevision);
 
-    /// <summary>Empties it for the next entry.</summary>
+    /// <summary>Empties the batch for the next entry, which starts at this revision.</summary>
     public void Begin(long revision)
     {
         Discard();
         BeginRevision = revision;
     }
 
-    /// <summary>Drops everything staged: the entry was refused.</summary>
+    /// <summary>Drops all that is staged, for example because the entry is refused.</summary>
     public void Discard()
     {
         changes.Clear();
         leases.Clear();
         ordered.Clear();
 
-        // Clearing costs what the table has once held.
+        // Clearing a table takes time in proportion to its capacity, so replace one that is far too large.
         newest = newest.Capacity > 8 * Math.Max(hashed, 512) ? new(KeyEquality.Instance) : newest;
         newest.Clear();
         (hashed, sorted) = (0, 0);
@@ -111,10 +119,10 @@ internal sealed class WriteBatch
 
     public void SetImport(ImportState? import) => (SetsImport, Import) = (true, import);
 
-    /// <summary>An import says at which revision the store stands after the entry.</summary>
+    /// <summary>Sets the store's revision after the entry. Only an import does that.</summary>
     public void MoveTo(long revision) => importedRevision = revision;
 
-    /// <summary>Newest staged change of a key.</summary>
+    /// <summary>Finds the newest staged change of a key.</summary>
     public bool TryFind(ReadOnlyMemory<byte> key, out Change change)
     {
         for (; hashed < changes.Count; hashed++)
@@ -128,13 +136,16 @@ internal sealed class WriteBatch
         return isFound;
     }
 
-    /// <summary>A transaction may delete a key and put it again. Only its last change says where the key ends up.</summary>
+    /// <summary>
+    /// Returns whether a change is the last of its key. A transaction may delete a key and put it again, and only the
+    /// last change counts.
+    /// </summary>
     public bool IsLastOfItsKey(in Change change) =>
         changes.Count == 1 || (TryFind(change.Key, out Change last) && last.At == change.At);
 
     /// <summary>
-    /// Newest staged change of each key in a range, in key order. It costs what it finds, not what is staged: an entry
-    /// may stage millions and ask often.
+    /// Returns the newest staged change of each key in a range, in key order. Its cost depends on what it finds and not
+    /// on what is staged, because an entry may stage millions of changes and ask often.
     /// </summary>
     public List<Change> Find(KeyRange range)
     {
@@ -160,7 +171,7 @@ internal sealed class WriteBatch
 
         foreach (ReadOnlyMemory<byte> key in ordered.GetViewBetween(range.Start, last))
         {
-            // The view holds its upper bound, the range does not.
+            // The view includes its upper bound, but the range does not.
             if (range.Contains(key.Span) && TryFind(key, out Change change))
             {
                 found.Add(change);
@@ -172,7 +183,7 @@ internal sealed class WriteBatch
 
     private RecordKey NextKey() => new(BeginRevision + 1, changes.Count);
 
-    /// <summary>Its place is above that of every change before it.</summary>
+    /// <summary>Stages a change, whose position must be above that of every earlier one.</summary>
     public void Add(in Change change)
     {
         changes.Add(change);

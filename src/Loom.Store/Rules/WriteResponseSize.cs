@@ -4,12 +4,14 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What a write will return, about: previous pairs and ranges, of both branches, by the sizes that the index knows
-/// (<see cref="RangeWeight"/>). No record is read.
+/// Estimates the size of a write's response: its previous pairs and ranges, in both branches. It uses the sizes that
+/// the index knows (<see cref="RangeWeight"/>), and reads no record.
 /// </summary>
 internal static class WriteResponseSize
 {
-    /// <summary>What the caller allows; 0: anything.</summary>
+    /// <summary>
+    /// Returns the max bytes of response that the command's caller allows, or 0 if there is no limit.
+    /// </summary>
     public static long MostOf(Command command) =>
         command switch
         {
@@ -19,7 +21,10 @@ internal static class WriteResponseSize
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>Only of a command that <see cref="MostOf"/> gives a limit.</summary>
+    /// <summary>
+    /// Returns the estimated bytes of the response. Call it only for a command for which <see cref="MostOf"/> returns a
+    /// limit.
+    /// </summary>
     public static long Weigh(Command command, in ReadView state) =>
         command switch
         {

@@ -3,18 +3,23 @@ using Loom.Raft;
 namespace Loom.Store.State;
 
 /// <summary>
-/// The alarms that are active: a value of the replicated state, changed by entries alone (T4), kept with it in
-/// checkpoints and snapshots.
-/// Invariant: ascending by (kind, member), each pair once; at most <see cref="MaxAlarms"/>. Equal tables have equal
-/// bytes:
+/// The active alarms. The table is immutable and part of the replicated state, so only entries replace it (rule T4),
+/// and checkpoints and snapshots include it.
+/// </summary>
+/// <remarks>
+/// <para>Invariant: the alarms ascend by kind and member, each pair occurs once, and there are at most
+/// <see cref="MaxAlarms"/>. So equal tables have equal bytes:</para>
 /// <code>
 ///   0 u8 format = 1 | 1 u16 count | then per alarm 10 bytes: u8 kind | u8 flags (1 = automatic) | u64 member
 /// </code>
-/// Little-endian, without a checksum of its own: <see cref="State.MachineState"/> says who guards it.
-/// </summary>
+/// <para>The encoding is little-endian, and has no checksum of its own (see <see cref="State.MachineState"/>).</para>
+/// </remarks>
 internal sealed class AlarmTable
 {
-    /// <summary>More members than a cluster has; a caller that makes up ids must not fill memory.</summary>
+    /// <summary>
+    /// The max number of alarms, which is more than a cluster has members. It keeps a caller that invents ids from
+    /// filling the memory.
+    /// </summary>
     public const int MaxAlarms = 1024;
 
     private const string Part = "The table of alarms";
@@ -33,10 +38,10 @@ internal sealed class AlarmTable
 
     public int EncodedBytes => HeaderBytes + (alarms.Length * AlarmBytes);
 
-    /// <summary>Some member has this alarm.</summary>
+    /// <summary>Returns whether any member has an alarm of this kind.</summary>
     public bool Has(AlarmKind kind)
     {
-        // Every write asks this.
+        // Every write calls this, so it is a plain loop.
         foreach (Alarm alarm in alarms)
         {
             if (alarm.Kind == kind)
@@ -50,13 +55,16 @@ internal sealed class AlarmTable
 
     public Alarm? Find(AlarmKind kind, ulong member) => Position(kind, member, out int at) ? alarms[at] : null;
 
-    /// <summary>The table with the alarm; this one when the member has it already, or when the table is full.</summary>
+    /// <summary>
+    /// Returns a table with the alarm added. Returns this same table if the member already has the alarm, or if the
+    /// table is full.
+    /// </summary>
     public AlarmTable With(Alarm alarm) =>
         Position(alarm.Kind, alarm.MemberId.Value, out int at) || alarms.Length == MaxAlarms
             ? this
             : new AlarmTable([.. alarms[..at], alarm, .. alarms[at..]]);
 
-    /// <summary>The table without it; this one when the member does not have it.</summary>
+    /// <summary>Returns a table without the alarm, or this same table if the member does not have it.</summary>
     public AlarmTable Without(AlarmKind kind, ulong member) =>
         Position(kind, member, out int at) ? new AlarmTable([.. alarms[..at], .. alarms[(at + 1)..]]) : this;
 
@@ -72,7 +80,9 @@ internal sealed class AlarmTable
         }
     }
 
-    /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
+    /// <summary>Decodes the table from a checkpoint or snapshot.</summary>
+    /// <exception cref="RaftException">CannotOpen if a newer version wrote it, or Corruption if it is
+    /// damaged.</exception>
     public static AlarmTable Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
 
     private static AlarmTable Read(ref WireReader reader)

@@ -5,16 +5,19 @@ using Loom.Store.Model;
 namespace Loom.Store.State;
 
 /// <summary>
-/// All leases at one moment, as a checkpoint, a snapshot or a list holds them. It never changes. The keys of the leases
-/// are not here: each record names its lease.
-/// Ascending by (expiry, id), so that equal tables have equal bytes:
-/// <code>
-///   0 u8 format = 2 | 1 u32 count | u16 owners, then the names of the owners, ascending: u16 length, UTF-8
-/// per lease: i64 id | i64 granted seconds | i64 expiry in cluster time, ns | u16 place of its owner among
-/// them, from 1; 0: none. Its two highest bits are the lease's traits
-/// </code>
-/// Little-endian, without a checksum of its own: <see cref="State.MachineState"/> says who guards it.
+/// An immutable copy of all leases at one moment, for a checkpoint, a snapshot or a listing. It does not have their
+/// keys, because each record names its own lease.
 /// </summary>
+/// <remarks>
+/// <para>The leases ascend by expiry and id, so that equal tables have equal bytes:</para>
+/// <code>
+/// header:  u8 format = 2 | u32 count | u16 owners | the owners' names, ascending, each as u16 length and UTF-8
+/// lease:   i64 id | i64 granted seconds | i64 expiry in cluster time, ns | u16 owner and traits
+/// </code>
+/// <para>The last field has the position of the lease's owner among the names, counted from 1, or 0 for none. Its two
+/// highest bits are the traits. The encoding is little-endian, and has no checksum of its own (see
+/// <see cref="State.MachineState"/>).</para>
+/// </remarks>
 internal sealed class AllLeases
 {
     private const string Part = "The table of leases";
@@ -22,13 +25,13 @@ internal sealed class AllLeases
     private const int HeaderBytes = 7;
     private const int EntryBytes = 26;
 
-    // The place of an owner needs 14 bits.
+    // The position of an owner needs 14 bits.
     private const int TraitsShift = 14;
 
     private readonly IReadOnlyList<Lease>[] pages;
     private string[]? owners;
 
-    /// <param name="leases">In order; given over.</param>
+    /// <summary>Creates the copy from leases that are already in order. It takes the array over.</summary>
     public AllLeases(Lease[] leases)
         : this([leases], leases.Length) { }
 
@@ -42,21 +45,22 @@ internal sealed class AllLeases
 
     public int Count { get; }
 
-    /// <summary>The one due next first.</summary>
+    /// <summary>The leases in the order in which they are due.</summary>
     public IEnumerable<Lease> InOrder => pages.SelectMany(static page => page);
 
-    /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
+    /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextExpiry => Count > 0 ? pages[0][0].Expiry : long.MaxValue;
 
     public int EncodedBytes =>
         HeaderBytes + Owners.Sum(name => 2 + Encoding.UTF8.GetByteCount(name)) + (Count * EntryBytes);
 
-    // Gathered when they are written down, and not while the applier waits.
+    // The owners are collected only when the copy is encoded, so that the applier does not wait for it.
     private string[] Owners =>
         owners ??= [.. InOrder.Select(lease => lease.Owner).OfType<string>().Distinct().Order(StringComparer.Ordinal)];
 
-    /// <param name="pages">In order, and none of them empty. Nothing may change them any more.</param>
-    /// <param name="count">How many leases there are in all.</param>
+    /// <summary>Creates the copy from pages of leases, without copying them.</summary>
+    /// <param name="pages">The pages in order. None may be empty, and none may change afterwards.</param>
+    /// <param name="count">The total number of leases.</param>
     public static AllLeases InPages(IReadOnlyList<Lease>[] pages, int count) => new(pages, count);
 
     public void Encode(WireWriter writer)
@@ -74,7 +78,7 @@ internal sealed class AllLeases
         }
     }
 
-    /// <summary>Without the owner and the traits.</summary>
+    /// <summary>Encodes one lease, without its owner and traits.</summary>
     public static void Encode(in Lease lease, WireWriter writer)
     {
         writer.Int64(lease.Id);
@@ -82,7 +86,9 @@ internal sealed class AllLeases
         writer.Int64(lease.Expiry);
     }
 
-    /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
+    /// <summary>Decodes the leases from a checkpoint or snapshot.</summary>
+    /// <exception cref="RaftException">CannotOpen if a newer version wrote them, or Corruption if they are
+    /// damaged.</exception>
     public static AllLeases Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
 
     private static AllLeases Read(ref WireReader reader)

@@ -3,27 +3,33 @@ using Loom.Store.Model;
 namespace Loom.Store.State;
 
 /// <summary>
-/// Users, roles and whether they count: a value of the replicated state, changed by entries alone (T4), kept with it in
-/// checkpoints, snapshots and backups. Never changed itself: a change is another one.
-/// Invariant: users and roles ascend by name (ordinal), each once, within <see cref="AuthLimits"/>;
-/// <see cref="Revision"/> grows with every change of them.
+/// The users, the roles, and whether authentication is enabled. The object is immutable, so each change returns a new
+/// one.
 /// </summary>
+/// <remarks>
+/// It is part of the replicated state, so only entries replace it (rule T4), and checkpoints, snapshots and backups
+/// include it. Invariants: users and roles ascend by name (ordinal), each occurs once, they stay within
+/// <see cref="AuthLimits"/>, and every change of them raises <see cref="Revision"/>.
+/// </remarks>
 internal sealed class AuthState(bool isEnabled, long revision, long enabledRevision, AuthUser[] users, AuthRole[] roles)
 {
     private int encodedBytes = -1;
 
-    /// <summary>No users, and authentication is disabled. Revision 1, as in etcd.</summary>
+    /// <summary>The state of a new store: no users, authentication disabled, and auth revision 1 as in etcd.</summary>
     public static AuthState Initial { get; } = new(false, 1, 0, [], []);
 
-    /// <summary>Callers are asked who they are.</summary>
+    /// <summary>True if callers must authenticate.</summary>
     public bool IsEnabled { get; } = isEnabled;
 
     /// <summary>
-    /// Counts changes. A caller's command names the one at which it was checked; at another one it is checked again.
+    /// The auth revision, which counts the changes. A caller's command names the one at which it was checked, and is
+    /// checked again if that has moved.
     /// </summary>
     public long Revision { get; } = revision;
 
-    /// <summary>The revision at which it was enabled last: tokens of before are none any more.</summary>
+    /// <summary>
+    /// The auth revision at which authentication was last enabled. Tokens from before that are invalid.
+    /// </summary>
     public long EnabledRevision { get; } = enabledRevision;
 
     public IReadOnlyList<AuthUser> Users => users;
@@ -45,7 +51,9 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
         }
     }
 
-    /// <summary>No more than may be.</summary>
+    /// <summary>
+    /// True if the numbers of users and roles, and their encoded size, are within <see cref="AuthLimits"/>.
+    /// </summary>
     public bool IsWithinLimits =>
         users.Length <= AuthLimits.MaxUsers
         && roles.Length <= AuthLimits.MaxRoles
@@ -57,19 +65,19 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
     public AuthRole? FindRole(string name) =>
         Position(roles, static role => role.Name, name, out int at) ? roles[at] : null;
 
-    /// <summary>It counts from now on. Adds no revision, as in etcd.</summary>
+    /// <summary>Returns the state with authentication enabled. As in etcd, that adds no auth revision.</summary>
     public AuthState Enabled() => new(true, Revision, Revision, users, roles);
 
     public AuthState Disabled() => new(false, Revision + 1, EnabledRevision, users, roles);
 
-    /// <summary>With this user in place of the one of its name, or as a new one.</summary>
+    /// <summary>Returns the state with this user added, or replacing the user of the same name.</summary>
     public AuthState With(AuthUser user) =>
         new(IsEnabled, Revision + 1, EnabledRevision, Set(users, static one => one.Name, user), roles);
 
     public AuthState WithoutUser(string name) =>
         new(IsEnabled, Revision + 1, EnabledRevision, [.. users.Where(user => user.Name != name)], roles);
 
-    /// <summary>With this role in place of the one of its name, or as a new one.</summary>
+    /// <summary>Returns the state with this role added, or replacing the role of the same name.</summary>
     public AuthState With(AuthRole role) =>
         new(
             IsEnabled,
@@ -79,7 +87,7 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
             Set(roles, static one => one.Name, role)
         );
 
-    /// <summary>Without the role; no user has it any more.</summary>
+    /// <summary>Returns the state without a role, which is also taken from every user.</summary>
     public AuthState WithoutRole(string name) =>
         new(
             IsEnabled,
@@ -99,8 +107,9 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
         );
 
     /// <summary>
-    /// With the users and roles of an import, which replace those of the same names. Authentication is enabled if it is
-    /// in either. Only a root that guards this cluster is not replaced by one that guarded nothing.
+    /// Returns the state with the users and roles of an import, which replace those of the same names. Authentication
+    /// is enabled if it is in either. There is one exception: if only this cluster has it enabled, its root is not
+    /// replaced.
     /// </summary>
     public AuthState Join(AuthState imported)
     {

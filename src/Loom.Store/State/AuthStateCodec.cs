@@ -5,19 +5,19 @@ using Loom.Store.Model;
 
 namespace Loom.Store.State;
 
-/// <summary>
-/// Users and roles as a checkpoint or snapshot holds them. Equal states have equal bytes:
+/// <summary>Encodes the users and roles for a checkpoint or snapshot. Equal states have equal bytes.</summary>
+/// <remarks>
 /// <code>
-/// 0 u8 format = 1 | 1 u8 flags (1 = enabled) | 2 i64 revision | 10 i64 revision at which it was enabled | 18 u32 users
-/// | 22 u32 roles | users | roles
-/// user: name | u8 flags (1 = has a password) | i64 revision of the password | u8 length of its hash, the hash | u16
-/// roles | the names of its roles, ascending
-/// role: name | u16 permissions | per permission: u8 kind | u16 length of the start, the start | u16 length of the end,
-/// the end
-///   name: u16 length, UTF-8
+/// state:       0 u8 format = 1 | 1 u8 flags (1 = enabled) | 2 i64 revision | 10 i64 revision when enabled
+///              | 18 u32 number of users | 22 u32 number of roles | the users | the roles
+/// user:        name | u8 flags (1 = has a password) | i64 revision of the password | u8 length, its hash
+///              | u16 number of roles | their names, ascending
+/// role:        name | u16 number of permissions | the permissions
+/// permission:  u8 kind | u16 length, start of the range | u16 length, end of the range
+/// name:        u16 length, UTF-8
 /// </code>
-/// Little-endian, without a checksum of its own: <see cref="State.MachineState"/> says who guards it.
-/// </summary>
+/// <para>The encoding is little-endian, and has no checksum of its own (see <see cref="State.MachineState"/>).</para>
+/// </remarks>
 internal static class AuthStateCodec
 {
     private const string Part = "The table of users and roles";
@@ -88,7 +88,9 @@ internal static class AuthStateCodec
         return writer.Written.ToArray();
     }
 
-    /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
+    /// <summary>Decodes the users and roles from a checkpoint or snapshot.</summary>
+    /// <exception cref="RaftException">CannotOpen if a newer version wrote them, or Corruption if they are
+    /// damaged.</exception>
     public static AuthState Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
 
     private static AuthState Read(ref WireReader reader)
@@ -178,7 +180,9 @@ internal static class AuthStateCodec
         return new AuthRole(name, permissions);
     }
 
-    /// <summary>The order of permissions in a role.</summary>
+    /// <summary>
+    /// Compares two ranges by start and then by end, which is the order of the permissions in a role.
+    /// </summary>
     public static int Compare(KeyRange x, KeyRange y)
     {
         int order = x.Start.Span.SequenceCompareTo(y.Start.Span);
@@ -203,7 +207,7 @@ internal static class AuthStateCodec
     private static byte[] ReadKey(ref WireReader reader) =>
         reader.Take(AtMost(OperationLimits.MaxKeyBytes, reader.UInt16())).ToArray();
 
-    /// <summary>Of a user or a role. The owners of leases are written alike.</summary>
+    /// <summary>Reads the name of a user or role. The owners of leases have the same encoding.</summary>
     public static string ReadName(ref WireReader reader)
     {
         ReadOnlySpan<byte> name = reader.Take(AtMost(AuthLimits.MaxNameBytes, reader.UInt16()));

@@ -4,16 +4,17 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// The tokens that this member knows: each member's own table, filled by what it applies, and no part of the replicated
-/// state. A token ends when it was not used for its time to live. A use on another member counts as well: that member
-/// names the token in the log (<see cref="Maintenance.TokenTask"/>). A member that restarts, or takes another's state,
-/// forgets the tokens that the log does not name again; their owners then show the password again. Any thread.
+/// The login tokens that this member knows. Each member fills its own table from the entries that it applies, and the
+/// table is not part of the replicated state. Any thread may use it.
 /// </summary>
 /// <remarks>
-/// The log decides when a token ends. The last entry that named the token must be older than an entry applied here, by
-/// more than the time to live. So a token that has ended has also ended for a member that replays the log. The member's
-/// own clock only says when to ask for such an entry.
-/// Bounded by <see cref="Limit"/>: beyond it, the token that was not used for longest goes.
+/// <para>A token expires when it has not been used for its TTL. A use on another member counts too, because that member
+/// names the token in the log (<see cref="Maintenance.TokenTask"/>). A member that restarts or installs a snapshot
+/// forgets the tokens that the log does not name again, and their owners must log in again.</para>
+/// <para>The log decides when a token expires: an entry applied here must be more than the TTL younger than the last
+/// entry that named the token. So an expired token is also expired on a member that replays the log. The member's own
+/// clock only says when to ask for such an entry.</para>
+/// <para>Beyond <see cref="Limit"/> tokens, the least recently used one is evicted.</para>
 /// </remarks>
 internal sealed class AuthTokens
 {
@@ -24,7 +25,7 @@ internal sealed class AuthTokens
     private readonly Lock gate = new();
     private readonly Dictionary<ReadOnlyMemory<byte>, LinkedListNode<Known>> byDigest = new(KeyEquality.Instance);
 
-    // The one that came, or was used, last at the end.
+    // The tokens in the order of their last use or arrival, the most recent at the end.
     private readonly LinkedList<Known> byUse = new();
     private long reached;
 
@@ -40,8 +41,8 @@ internal sealed class AuthTokens
     }
 
     /// <summary>
-    /// An entry of this time was applied here, ns (T5), or is in a state that was taken over. Without the lock: the
-    /// applier waits for no reader.
+    /// Notes the cluster time, in nanoseconds, of an entry that was applied here or is part of an installed state
+    /// (rule T5). It takes no lock, so that the applier waits for no reader.
     /// </summary>
     public void Advance(long clusterTime)
     {
@@ -52,7 +53,10 @@ internal sealed class AuthTokens
         }
     }
 
-    /// <summary>The state is of another history now, whose cluster time may be earlier.</summary>
+    /// <summary>
+    /// Forgets all tokens and the cluster time, because the state now belongs to another history whose time may be
+    /// earlier.
+    /// </summary>
     public void Clear()
     {
         lock (gate)
@@ -64,11 +68,11 @@ internal sealed class AuthTokens
     }
 
     /// <summary>
-    /// The log names a token: it was given, or is in use on a member. Its time begins again. The applier.
+    /// Adds a token that the log names as issued or used, and restarts its TTL. The applier calls it.
     /// </summary>
-    /// <param name="digest">Its own.</param>
-    /// <param name="token">What it stands for.</param>
-    /// <param name="clusterTime">Stamp of the entry, ns.</param>
+    /// <param name="digest">The token's digest.</param>
+    /// <param name="token">The user and revision that the token stands for.</param>
+    /// <param name="clusterTime">The cluster time of the entry, in nanoseconds.</param>
     public void Add(ReadOnlyMemory<byte> digest, KnownToken token, long clusterTime)
     {
         lock (gate)
@@ -78,7 +82,7 @@ internal sealed class AuthTokens
                 Remove(byUse.First!);
             }
 
-            // A copy: what is handed in is a part of an entry.
+            // Copy the digest, because it is a slice of a log entry.
             ReadOnlyMemory<byte> key = digest.ToArray();
             if (byDigest.TryGetValue(key, out LinkedListNode<Known>? known))
             {
@@ -89,10 +93,10 @@ internal sealed class AuthTokens
         }
     }
 
-    /// <summary>The token with this digest, which is used now; null: there is none, or its time is over.</summary>
-    /// <param name="digest">Of what was shown.</param>
-    /// <param name="now">Milliseconds of any clock that only goes forward; the same for all calls.</param>
-    /// <param name="timeToLive">Milliseconds since it was used last.</param>
+    /// <summary>Looks up a token and records its use. Returns null if the token is unknown or has expired.</summary>
+    /// <param name="digest">The digest of the token that the caller has shown.</param>
+    /// <param name="now">The time in milliseconds, by a monotonic clock that is the same for all calls.</param>
+    /// <param name="timeToLive">How long a token lasts after its last use, in milliseconds.</param>
     public KnownToken? Use(ReadOnlyMemory<byte> digest, long now, long timeToLive)
     {
         lock (gate)
@@ -116,15 +120,15 @@ internal sealed class AuthTokens
     }
 
     /// <summary>
-    /// Tells those that came since the last look what time it is, and lets those go whose time is over. Looks at all of
-    /// them: every few seconds, not more often.
-    /// True: the time of some is over, but no entry says so yet.
+    /// Removes expired tokens, and notes the local time for those that have arrived since the last call. It looks at
+    /// all tokens, so call it only every few seconds.
     /// </summary>
-    /// <param name="now">As always.</param>
-    /// <param name="timeToLive">As always.</param>
-    /// <param name="logTime">What an entry appended now would be stamped with, ns; 0 where that is not known, because
-    /// another member leads. Its leader may not know a token that is known here, so the own clock counts as well, with
-    /// half the time more.</param>
+    /// <param name="now">The time in milliseconds, as for <see cref="Use"/>.</param>
+    /// <param name="timeToLive">The TTL in milliseconds, as for <see cref="Use"/>.</param>
+    /// <param name="logTime">The cluster time that an entry appended now would get, in nanoseconds, or 0 if that is
+    /// unknown because another member leads. The leader may not know a token that is known here, so the local clock
+    /// counts too, with one and a half times the TTL.</param>
+    /// <returns>True if the time of some token is over, but no entry says so yet.</returns>
     public bool Sweep(long now, long timeToLive, long logTime)
     {
         bool isEntryDue = false;
@@ -155,9 +159,9 @@ internal sealed class AuthTokens
     }
 
     /// <summary>
-    /// Tokens that were used here, and that the log has not named for this long: other members may not know of the use.
-    /// Each is in the response again until the log names it. Those that do not stand any more are left out: no member
-    /// takes them, so they would be in every response, before all others.
+    /// Returns the tokens that were used here and that the log has not named for <paramref name="milliseconds"/>, so
+    /// that other members may not know of the use. Each is returned again until the log names it. Invalid tokens are
+    /// left out: no member accepts them, so they would fill every result.
     /// </summary>
     public List<TokenUse> Unnamed(AuthState auth, long now, long milliseconds, int most)
     {
@@ -194,19 +198,24 @@ internal sealed class AuthTokens
 
         public KnownToken Token { get; } = token;
 
-        /// <summary>Stamp of the entry that named it last, ns.</summary>
+        /// <summary>The cluster time of the entry that last named the token, in nanoseconds.</summary>
         public long NamedTime { get; } = namedTime;
 
-        /// <summary>When it was used here since the log named it.</summary>
+        /// <summary>
+        /// The local time of the last use here, in milliseconds. It is Unstamped if there was none since the log named
+        /// the token.
+        /// </summary>
         public long UsedAt { get; set; } = Unstamped;
 
-        /// <summary>When the log named it last, by this member's clock.</summary>
+        /// <summary>
+        /// The local time at which the log last named the token, in milliseconds. It is Unstamped until the next sweep.
+        /// </summary>
         public long NamedAt { get; set; } = Unstamped;
 
         /// <summary>
-        /// A use that the log does not name yet keeps it alive here, for half of its time to live at most. This member
-        /// may have been cut off or down meanwhile: then the token has ended on all others, and its use brings it back
-        /// on none.
+        /// Returns whether the token has expired. A use that the log does not name yet extends it here by at most half
+        /// its TTL. The bound is needed because this member may have been cut off or down: the token has then expired
+        /// on all others, and must not come back.
         /// </summary>
         public bool IsOver(long clusterTime, long now, long timeToLive)
         {

@@ -1,14 +1,13 @@
 namespace Loom.Store.State;
 
-/// <summary>
-/// A user. Invariant: <see cref="Roles"/> ascend, each once; a role in it need not exist (root's need not be made).
-/// </summary>
-/// <param name="Name">Its name.</param>
-/// <param name="PasswordHash">As the hasher wrote it; empty: no password opens it.</param>
-/// <param name="HasPassword">False: made without one, so that no password will ever do.</param>
-/// <param name="CredentialsRevision">The auth revision at which its password was set: tokens that were given before are
-/// none any more.</param>
-/// <param name="Roles">Its roles.</param>
+/// <summary>A user of the store.</summary>
+/// <param name="Name">The user's name.</param>
+/// <param name="PasswordHash">The hash of the password. If it is empty, no password is accepted.</param>
+/// <param name="HasPassword">False if the user was created without a password, and so can never get one.</param>
+/// <param name="CredentialsRevision">The auth revision at which the password was set. Tokens from before that are
+/// invalid.</param>
+/// <param name="Roles">The names of the user's roles, ascending and each once. A role need not exist, because the role
+/// root works without being created.</param>
 internal sealed record AuthUser(
     string Name,
     ReadOnlyMemory<byte> PasswordHash,
@@ -19,11 +18,11 @@ internal sealed record AuthUser(
 {
     public const string Root = "root";
 
-    // Made at the first use, from this user's roles in the state that holds it. A state in which one of the roles
-    // changed holds another object. Every thread that makes it gets the same value.
+    // This is computed at the first use, from the user's roles in the state that holds this object. A state in which
+    // one of the roles has changed holds another object. Threads that race compute the same value.
     private PermissionRanges? ranges;
 
-    /// <summary>Has the role that may do everything.</summary>
+    /// <summary>True if the user has the role root, which may do everything.</summary>
     public bool IsRoot => HasRole(Root);
 
     public bool HasRole(string role)
@@ -39,7 +38,7 @@ internal sealed record AuthUser(
         return false;
     }
 
-    /// <summary>What its roles permit together.</summary>
+    /// <summary>Returns the key ranges that the user's roles permit together.</summary>
     public PermissionRanges RangesIn(AuthState state)
     {
         PermissionRanges? known = Volatile.Read(ref ranges);
@@ -58,11 +57,13 @@ internal sealed record AuthUser(
         return known;
     }
 
-    /// <summary>The same user in a state in which one of its roles is another.</summary>
+    /// <summary>
+    /// Returns a copy of the user without the cached ranges, for a state in which one of its roles has changed.
+    /// </summary>
     public AuthUser WithOtherRanges() => this with { ranges = null };
 }
 
-/// <summary>A role. Invariant: <see cref="Permissions"/> ascend by start and end, each range once.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Permissions">What it permits.</param>
+/// <summary>A role, which is a named set of permissions.</summary>
+/// <param name="Name">The role's name.</param>
+/// <param name="Permissions">The permissions, ascending by start and end. Each range occurs once.</param>
 internal sealed record AuthRole(string Name, IReadOnlyList<Permission> Permissions);

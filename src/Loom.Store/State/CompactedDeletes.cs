@@ -4,13 +4,14 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// The deletes that a compaction has dropped, for a start that reads the record files. Those files still hold many keys
-/// that came and went, until their space is given back. A start that loaded each of them would need up to twice the memory
-/// of the running member, so a member that had fit could not start again (S10).
+/// Remembers the deletes that a compaction has dropped, so that a start can skip their keys when it reads the record
+/// files.
 /// </summary>
 /// <remarks>
-/// It keeps a hash of 64 bits in place of each key. If two keys have one hash, a needed record is skipped. The sums of the
-/// checkpoint show that (S5), and each process has other hashes.
+/// <para>Until their space is reclaimed, those files still hold many keys that came and went. Loading them all could
+/// take twice the memory of the running member, so a member that had fit could not start again (rule S10).</para>
+/// <para>Only a 64-bit hash of each key is kept. If two keys collide, a needed record is skipped. The sums of the
+/// checkpoint detect that (rule S5), and the next process has other hashes.</para>
 /// </remarks>
 internal sealed class CompactedDeletes(long compactRevision)
 {
@@ -35,7 +36,9 @@ internal sealed class CompactedDeletes(long compactRevision)
         }
     }
 
-    /// <summary>Returns whether the record is such a delete, or comes before one of its key. No read can reach it then.</summary>
+    /// <summary>
+    /// Returns whether the record is such a delete, or comes before one of its key. No read can reach it then.
+    /// </summary>
     public bool Covers(RecordKey at, ReadOnlySpan<byte> key) =>
         at.Main < compactRevision
         && newest.Count > 0

@@ -1,16 +1,16 @@
 namespace Loom.Store.State;
 
 /// <summary>
-/// The keys and owners of leases, as far as rights ask for them. A lease that is not there permits all.
+/// Answers the questions about leases that authorization has. A lease that does not exist permits everything.
 /// </summary>
 internal interface ILeaseKeys
 {
     /// <summary>
-    /// Whether a user may end a lease or attach keys to it: all its keys may be written. Without keys it is its
-    /// owner's, if it has one.
+    /// Returns whether a user may end a lease or attach keys to it, which needs permission to write all its keys. A
+    /// lease without keys may be used only by its owner, if it has one.
     /// </summary>
     bool MayUse(long lease, string user, PermissionRanges ranges);
 
-    /// <summary>Whether all keys of a lease may be read.</summary>
+    /// <summary>Returns whether these ranges permit reading all keys of a lease.</summary>
     bool MayReadKeys(long lease, PermissionRanges ranges);
 }

@@ -2,15 +2,16 @@ using Loom.Raft;
 
 namespace Loom.Store.State;
 
-/// <summary>
-/// An import that has begun and not finished. Little-endian:
+/// <summary>The state of an import that has started and not finished.</summary>
+/// <remarks>
+/// <para>It is encoded little-endian:</para>
 /// <code>
 ///   0 u64 source | 8 i64 run | 16 i32 next sub
 /// </code>
-/// </summary>
-/// <param name="Source">What is imported. Only an import of the same source may take over.</param>
-/// <param name="Run">The process whose steps are applied.</param>
-/// <param name="NextSub">The first free place in the store's revision.</param>
+/// </remarks>
+/// <param name="Source">The id of what is imported. Only an import of the same source may take over.</param>
+/// <param name="Run">The id of the run whose steps are applied.</param>
+/// <param name="NextSub">The first free sub-revision in the store's current revision.</param>
 internal sealed record ImportState(ulong Source, long Run, int NextSub)
 {
     public const int EncodedBytes = 20;

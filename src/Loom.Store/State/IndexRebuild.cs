@@ -6,19 +6,22 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// Rebuilds the index from the records of a checkpoint or a snapshot, whatever their order. Records that compaction made unreachable
-/// may still be among them, or not: per key the result is what compaction at the compacted revision leaves (S2), so
-/// that it does not depend on what was trimmed before.
+/// Rebuilds the key index and the table of leases from the records of a checkpoint or snapshot, which may come in any
+/// order.
 /// </summary>
 /// <remarks>
-/// Fresh memory is most of what a start costs. So the newest change of a key is kept at once in the entry that the index
-/// will use. Until <see cref="Finish"/>, <see cref="KeyState.Older"/> leads to the key's other changes in a list here.
+/// <para>Records that compaction has made unreachable may or may not be among them. Each key keeps just what a
+/// compaction at the compacted revision leaves (rule S2), so the result does not depend on what was trimmed
+/// before.</para>
+/// <para>Fresh memory is most of the cost of a start. So a key's newest change goes straight into the entry that the
+/// index will use. Until <see cref="Finish"/>, <see cref="KeyState.Older"/> points to the key's other changes in a list
+/// of this class.</para>
 /// </remarks>
 internal sealed class IndexRebuild : IRecordRebuild
 {
     private const int None = -1;
 
-    // Nearly each key is a cache miss, three times. So the processor is asked for so many keys ahead.
+    // Nearly every key costs three cache misses, so this many keys are prefetched ahead.
     private const int Ahead = 16;
 
     private readonly long revision;
@@ -35,10 +38,11 @@ internal sealed class IndexRebuild : IRecordRebuild
     private readonly List<Arrival> arrivals = new(Ahead);
     private readonly ArrayBufferWriter<byte> arrivalKeys = new();
 
-    /// <param name="header">
-    /// Of the checkpoint. Its sums must come out (S5): nothing is missing, and nothing has come back. Which keys its leases
-    /// have is in the records.
-    /// </param>
+    /// <summary>
+    /// Starts a rebuild for the state that a header describes. The records must add up to the header's sums, which
+    /// proves that none is missing and none has come back (rule S5). The header has the leases, and the records say
+    /// which keys they have.
+    /// </summary>
     public IndexRebuild(StateHeader header)
     {
         (revision, compactRevision) = (header.State.Revision, header.State.CompactRevision);
@@ -46,11 +50,11 @@ internal sealed class IndexRebuild : IRecordRebuild
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
 
-        // A list that doubles would take up to three times as much.
+        // Size the list in advance, because one that grows by doubling takes up to three times the memory.
         older = new((int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24));
     }
 
-    /// <summary>Large records come whole, as in a snapshot, and not in pieces.</summary>
+    /// <summary>True if large records arrive whole, as in a snapshot, and not in pieces.</summary>
     public bool HasWholeRecords { get; init; }
 
     public long ExpectedRecords => named.Records;
@@ -61,7 +65,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// <summary>The leases with their keys, after <see cref="Finish"/>.</summary>
     public LeaseTable Leases { get; private set; } = null!;
 
-    /// <summary>The sums over what the index refers to (S5).</summary>
+    /// <summary>The sums over the records that the index refers to (rule S5).</summary>
     public ContentLoader Content { get; } = new();
 
     public bool WantsPreview => compactRevision > 0;
@@ -165,7 +169,9 @@ internal sealed class IndexRebuild : IRecordRebuild
         }
     }
 
-    /// <summary>Of what compaction dropped some pieces may be gone; of what is needed none.</summary>
+    /// <summary>
+    /// Throws if a needed record lacks one of its pieces. Only records that compaction has dropped may lack some.
+    /// </summary>
     private void RequirePieces(RecordKey at, int bytes, int keyBytes)
     {
         if (
@@ -223,7 +229,10 @@ internal sealed class IndexRebuild : IRecordRebuild
         }
     }
 
-    /// <summary>A change that was replaced up to the compacted revision takes no memory, because no read can reach it.</summary>
+    /// <summary>
+    /// Keeps an older change of a key, unless it was replaced at or below the compacted revision. No read can reach
+    /// such a change, so it gets no memory.
+    /// </summary>
     private void KeepOlder(ref KeyState key, KeyChange change, RecordMark mark, RecordKey newer)
     {
         if (newer.Main > compactRevision || newer == change.At)
@@ -235,7 +244,7 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     private ReadOnlySpan<byte> KeyOf(int id) => loader.KeyOf(id);
 
-    /// <summary>The changes of a key, oldest first, each once.</summary>
+    /// <summary>Collects the changes of a key in <c>gathered</c>, oldest first and without duplicates.</summary>
     private void Gather(in KeyState key)
     {
         gathered.Clear();
@@ -273,7 +282,9 @@ internal sealed class IndexRebuild : IRecordRebuild
         gathered.RemoveRange(kept + 1, gathered.Count - kept - 1);
     }
 
-    /// <summary>How many of the oldest gathered changes compaction removes (<see cref="KeyIndex.Compact"/>).</summary>
+    /// <summary>
+    /// Returns how many of the oldest gathered changes a compaction drops (<see cref="KeyIndex.Compact"/>).
+    /// </summary>
     private int Trimmed()
     {
         int keep = gathered.Count - 1;
@@ -295,7 +306,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     private static LoomException Damaged(string what) =>
         new(LoomErrorCode.Corruption, $"the records do not belong to their checkpoint: {what}.");
 
-    /// <summary>A record whose key is not looked up yet.</summary>
+    /// <summary>A record whose key has been prefetched, but not looked up yet.</summary>
     private readonly record struct Arrival(
         int KeyBytes,
         KeyChange Change,
@@ -310,7 +321,7 @@ internal sealed class IndexRebuild : IRecordRebuild
         public readonly KeyChange Change = change;
         public readonly RecordMark Mark = mark;
 
-        /// <summary>The change of the same key that was added before, or <see cref="None"/>.</summary>
+        /// <summary>The position of the previously added change of the same key, or <see cref="None"/>.</summary>
         public readonly int Next = next;
 
         public int CompareTo(LoadedChange other) => Change.At.CompareTo(other.Change.At);

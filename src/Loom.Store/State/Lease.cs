@@ -2,15 +2,15 @@ using Loom.Store.Model;
 
 namespace Loom.Store.State;
 
-/// <summary>One lease, without its keys: those are in the records of its keys.</summary>
-/// <param name="Id">Chosen by the caller that grants it, or drawn for it; never 0.</param>
-/// <param name="GrantedSeconds">Its time to live; every renewal gives it again.</param>
-/// <param name="Expiry">When it is due, in cluster time (T5), ns.</param>
-/// <param name="Owner">The user who took it; null: the embedding process, or a caller while authentication was not
-/// enabled.</param>
+/// <summary>One lease, without its keys. The record of each key names its lease.</summary>
+/// <param name="Id">The id, which the caller has chosen or Loom has drawn. It is never 0.</param>
+/// <param name="GrantedSeconds">The TTL in seconds, which every renewal restarts.</param>
+/// <param name="Expiry">The cluster time at which the lease is due, in nanoseconds (rule T5).</param>
+/// <param name="Owner">The user who was granted the lease. It is null for the embedding process, and for a caller while
+/// authentication was disabled.</param>
 internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry, string? Owner = null)
 {
-    /// <summary>Longest time to live, in seconds, as etcd's: about 285 years.</summary>
+    /// <summary>The max TTL in seconds. As in etcd, it is about 285 years.</summary>
     public const long MaxSeconds = 9_000_000_000;
 
     /// <summary>
@@ -21,7 +21,10 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
 
     private const long NanosecondsPerSecond = 1_000_000_000;
 
-    /// <summary>The order of a table: the lease due next comes first, and equal tables have equal bytes.</summary>
+    /// <summary>
+    /// Orders leases by expiry and then by id. So the lease that is due next comes first, and equal tables have equal
+    /// bytes.
+    /// </summary>
     public static readonly Comparer<Lease> ByExpiry = Comparer<Lease>.Create(
         static (x, y) => x.Expiry != y.Expiry ? x.Expiry.CompareTo(y.Expiry) : x.Id.CompareTo(y.Id)
     );
@@ -32,7 +35,9 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
 
     public bool IsReserved => (Traits & LeaseTraits.Reserved) != 0;
 
-    /// <summary>A lease that is granted at a time. What is longer than time itself never ends.</summary>
+    /// <summary>
+    /// Creates a lease that is granted at a cluster time. If its expiry would overflow, it never ends.
+    /// </summary>
     public static Lease From(
         long id,
         long grantedSeconds,
@@ -46,12 +51,12 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
         return new Lease(id, grantedSeconds, After(clusterTime, seconds), owner) { Traits = traits };
     }
 
-    /// <summary>The same lease with its whole time again.</summary>
+    /// <summary>Returns the lease with its TTL restarted at this cluster time.</summary>
     public Lease Renewed(long clusterTime) => this with { Expiry = After(clusterTime, GrantedSeconds) };
 
     /// <summary>
-    /// A lease that ends with its keys has got its first one, so it now lasts for its whole time, counted from the grant.
-    /// If a caller has renewed it before, it gets no more than a renewal now would give.
+    /// Returns a lease that ends with its keys, after it has got its first key. It now lasts for its full TTL, counted
+    /// from the grant. If a caller has renewed it before, it gets no more than a renewal now would give.
     /// </summary>
     public Lease Used(long clusterTime) =>
         this with
@@ -62,10 +67,12 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
             ),
         };
 
-    /// <summary>It may end: its time is over. It ends by an entry, and until then it can be renewed.</summary>
+    /// <summary>
+    /// Returns whether the lease's time is over. It still exists, and can be renewed, until an entry ends it.
+    /// </summary>
     public bool IsDue(long clusterTime) => Expiry <= clusterTime;
 
-    /// <summary>What is left of it, in whole seconds, as etcd counts them; 0 when it is due.</summary>
+    /// <summary>Returns the time that is left in whole seconds, as etcd counts it, or 0 if the lease is due.</summary>
     public long RemainingSeconds(long clusterTime) => Math.Max(0, Expiry - clusterTime) / NanosecondsPerSecond;
 
     private static long After(long clusterTime, long seconds)

@@ -1,11 +1,14 @@
 namespace Loom.Store.State;
 
-/// <summary>Counts the leases of one kind of place, in all and for each user who owns some.</summary>
+/// <summary>
+/// Counts the leases of one pool, the ordinary one or the reserve, in total and for each user who owns some.
+/// </summary>
 internal sealed class LeasePool
 {
     private readonly Dictionary<string, int> leasesOfOwner = new(StringComparer.Ordinal);
 
-    // How many users have this number of leases. It keeps MostOfOneOwner right without a search.
+    // For each number of leases, this counts the users who have that many. It keeps MostOfOneOwner right without a
+    // search.
     private readonly Dictionary<int, int> ownersWith = [];
 
     public int Count { get; private set; }
@@ -14,8 +17,8 @@ internal sealed class LeasePool
     public int MostOfOneOwner { get; private set; }
 
     /// <summary>
-    /// Whether one more lease stays within a limit. A user may have no more leases than are free, so no user takes all,
-    /// and however many try, a place is left for the next.
+    /// Returns whether an owner may get one more lease within a limit. A user must have fewer leases than are free, so
+    /// no user can take all, and room is left for the next user.
     /// </summary>
     public bool HasRoom(string? owner, int limit) =>
         (owner is null ? 0 : leasesOfOwner.GetValueOrDefault(owner)) < limit - Count;

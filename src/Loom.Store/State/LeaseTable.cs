@@ -6,32 +6,39 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// The leases and the keys that are attached to them: a value of the replicated state, changed by entries alone (T4).
-/// The applier's; others read it under its lock. No call holds that lock for a time that grows with the leases or their
-/// keys: <see cref="All"/> and <see cref="KeysOf"/> give what stays as it is, to be read when the lock is free again.
-/// Invariant: a key is attached to a lease exactly when its newest version is alive and names that lease; so a lease
-/// that ends takes its keys along, and a table can be built again from leases and records.
+/// The leases, and the keys that are attached to them. It is part of the replicated state, so only entries change it
+/// (rule T4).
 /// </summary>
+/// <remarks>
+/// <para>The applier writes the table, and other threads read it under the applier's lock. No call holds that lock for
+/// a time that grows with the leases or their keys: <see cref="All"/> and <see cref="KeysOf"/> return immutable copies,
+/// to be read after the lock is released.</para>
+/// <para>Invariant: a key is attached to a lease exactly when its newest version is live and names that lease. So a
+/// lease that ends takes its keys along, and the table can be rebuilt from the leases and the records.</para>
+/// </remarks>
 internal sealed class LeaseTable : ILeaseKeys
 {
-    /// <summary>A snapshot's manifest holds all leases, and is read only up to 32 MiB; this is 13 MB of it.</summary>
+    /// <summary>
+    /// The max number of ordinary leases. A snapshot's manifest holds all leases and may have only 32 MiB, of which
+    /// this many take 13 MB.
+    /// </summary>
     public const int MaxLeases = 500_000;
 
     /// <summary>
-    /// Puts with a time to live get no lease from this count on. The rest is left for leases that callers grant
-    /// themselves, on which the locks of etcd's clients hang.
+    /// Puts with a TTL get no lease from this count on. The rest is left for leases that callers grant themselves, on
+    /// which the locks of etcd's clients depend.
     /// </summary>
     public const int MaxForTimeToLive = 450_000;
 
-    /// <summary>Further places, which only Loom's locks, elections and workers can take.</summary>
+    /// <summary>The number of additional leases that only Loom's locks, elections and workers can get.</summary>
     public const int ReservedLeases = 50_000;
 
     /// <summary>From this <see cref="UsedShare"/> on, the log and the doctor warn.</summary>
     public const double WarningShare = 0.8;
 
     /// <summary>
-    /// Users who own leases at a time, deleted ones counted in: their names are in the manifest, too, and take up to
-    /// 2.6 MB.
+    /// The max number of users who own leases at a time, including deleted users. Their names are in the manifest too,
+    /// and take up to 2.6 MB.
     /// </summary>
     public const int MaxOwners = 10_000;
 
@@ -52,7 +59,7 @@ internal sealed class LeaseTable : ILeaseKeys
     public int EndingWithKeys { get; private set; }
 
     /// <summary>
-    /// How near the first refusal is: at 1, puts with a time to live get no lease, at least those of the user who has the
+    /// How full the table is. At 1, puts with a TTL start to be refused a lease, first those of the user who has the
     /// most leases.
     /// </summary>
     public double UsedShare => (double)(ordinary.Count + ordinary.MostOfOneOwner) / MaxForTimeToLive;
@@ -60,11 +67,13 @@ internal sealed class LeaseTable : ILeaseKeys
     /// <summary>How many keys are attached to any lease.</summary>
     public int Keys => byKey.Count;
 
-    /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
+    /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextExpiry => byExpiry.NextExpiry;
 
-    /// <summary>A state that was loaded: its leases, and the lease of each live key that has one.</summary>
-    /// <exception cref="RaftException">Corruption: they do not belong together.</exception>
+    /// <summary>
+    /// Builds the table of a loaded state from its leases, and from the lease of each live key that has one.
+    /// </summary>
+    /// <exception cref="RaftException">Corruption, if the leases and the keys do not match.</exception>
     public static LeaseTable Load(AllLeases leases, List<(ReadOnlyMemory<byte> Key, long Lease)> attached)
     {
         LeaseTable table = new();
@@ -98,17 +107,19 @@ internal sealed class LeaseTable : ILeaseKeys
         return found;
     }
 
-    /// <summary>All leases as they are now. Later changes are not in it.</summary>
+    /// <summary>Returns a copy of all leases, which later changes do not affect.</summary>
     public AllLeases All() => byExpiry.All();
 
-    /// <summary>The keys that a lease has now, in key order. Later changes are not in it.</summary>
+    /// <summary>Returns a copy of a lease's keys in key order, which later changes do not affect.</summary>
     public ImmutableSortedSet<ReadOnlyMemory<byte>> KeysOf(long id) =>
         leases.TryGetValue(id, out KeptLease? lease) ? lease.Keys.ToImmutable() : NoKeys;
 
-    /// <summary>How many keys a lease has now.</summary>
+    /// <summary>Returns how many keys a lease has now.</summary>
     public int KeyCountOf(long id) => leases.TryGetValue(id, out KeptLease? lease) ? lease.Keys.Count : 0;
 
-    /// <summary>Whether there is a place for one more lease of this owner. A reserved one is looked for in the reserve alone.</summary>
+    /// <summary>
+    /// Returns whether there is room for one more lease of this owner. For a reserved lease, only the reserve counts.
+    /// </summary>
     public bool HasRoom(string? owner, LeaseTraits traits = LeaseTraits.None)
     {
         if (owner is not null && owners.Count >= MaxOwners && !owners.ContainsKey(owner))
@@ -131,11 +142,11 @@ internal sealed class LeaseTable : ILeaseKeys
 
     public bool MayReadKeys(long lease, PermissionRanges ranges) => ranges.MayReadAll(KeysOf(lease));
 
-    /// <summary>The lease of a key, or 0.</summary>
+    /// <summary>Returns the id of a key's lease, or 0 if it has none.</summary>
     public long LeaseOf(ReadOnlySpan<byte> key) =>
         byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out KeptLease? lease) ? lease.Lease.Id : 0;
 
-    /// <summary>A lease is granted, or renewed.</summary>
+    /// <summary>Adds a lease that was granted, or updates one that was renewed.</summary>
     public void Set(in Lease lease)
     {
         if (!leases.TryGetValue(lease.Id, out KeptLease? kept))
@@ -148,12 +159,12 @@ internal sealed class LeaseTable : ILeaseKeys
             byExpiry.Remove(kept.Lease);
         }
 
-        // One string for all leases of an owner.
+        // All leases of an owner share one string.
         kept.Lease = lease with { Owner = kept.Owner?.Name };
         byExpiry.Add(kept.Lease);
     }
 
-    /// <summary>A lease ends. Its keys were deleted before, by the same entry.</summary>
+    /// <summary>Removes a lease. The same entry must have deleted its keys before.</summary>
     public void End(long id)
     {
         if (leases.Remove(id, out KeptLease? lease))
@@ -172,7 +183,10 @@ internal sealed class LeaseTable : ILeaseKeys
         }
     }
 
-    /// <summary>A version of a key is written that names this lease; 0: none, or the key is deleted.</summary>
+    /// <summary>
+    /// Moves a key to the lease that its new version names. The id is 0 if the version has no lease, or the key is
+    /// deleted.
+    /// </summary>
     public void Write(ReadOnlyMemory<byte> key, long id)
     {
         if (byKey.TryGetValue(key, out KeptLease? old))
@@ -188,14 +202,14 @@ internal sealed class LeaseTable : ILeaseKeys
 
         if (id != 0)
         {
-            // A copy: the key is a part of an entry, which it would keep in memory as a whole.
+            // Copy the key, because it is a slice of a log entry and would keep all of that in memory.
             Attach(key.ToArray(), id);
         }
     }
 
     /// <summary>
-    /// As <see cref="Write"/>, for a record of an import. History names leases that have ended since. So a lease that
-    /// is not granted yet is here, without an end, exactly while it has keys.
+    /// Does the same as <see cref="Write"/> for an imported record. The history may name leases that have ended since.
+    /// So a lease that is not granted yet gets a placeholder that never expires, for exactly as long as it has keys.
     /// </summary>
     public void WriteImported(ReadOnlyMemory<byte> key, long id)
     {
@@ -213,8 +227,8 @@ internal sealed class LeaseTable : ILeaseKeys
     }
 
     /// <summary>
-    /// Leases whose time is over, the one due longest first: no more than so many, and with no more keys than so many
-    /// together; at least one.
+    /// Returns the ids of leases that are due, the most overdue first, within both limits. If any is due it returns at
+    /// least one, however many keys that has.
     /// </summary>
     public List<long> Due(long clusterTime, int maxLeases, int maxKeys)
     {
@@ -273,7 +287,10 @@ internal sealed class LeaseTable : ILeaseKeys
 
         public Owner? Owner { get; init; }
 
-        /// <summary>The set changes in place. A reader's copy visits each node that is new since the last one, so those stay few.</summary>
+        /// <summary>
+        /// Returns the set of keys for a change in place. A reader's copy must visit each node that is new since the
+        /// last copy, so every 256th change makes a copy, to keep those few.
+        /// </summary>
         public ImmutableSortedSet<ReadOnlyMemory<byte>>.Builder Change()
         {
             _ = unchecked(++changes) == 0 ? Keys.ToImmutable() : null;

@@ -1,40 +1,43 @@
 namespace Loom.Store.State;
 
-/// <summary>
-/// The leases in the order in which they are due, in pages. <see cref="All"/> takes the pages and not what is in them:
-/// the applier waits some ten microseconds for a copy of half a million leases. The first change of a page after that is
-/// made in a new page. So a copy stays as it is, and any thread may read it for as long as it likes.
-/// </summary>
+/// <summary>Keeps the leases in the order in which they are due, in copy-on-write pages.</summary>
+/// <remarks>
+/// <see cref="All"/> copies only the list of pages, so the applier waits only some ten microseconds for a copy of half
+/// a million leases. The first change of a page after that is made in a new page. So a copy never changes, and any
+/// thread may read it for as long as it likes.
+/// </remarks>
 internal sealed class LeasesByExpiry
 {
-    // What the first change after a copy costs: 4 KiB.
+    // The first change of a page after a copy must copy this many leases, which is 4 KiB.
     private const int PageLeases = 128;
 
     private readonly List<Page> pages = [];
     private int count;
     private long copies;
 
-    /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
+    /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextExpiry => pages.Count > 0 ? pages[0][0].Expiry : long.MaxValue;
 
-    /// <summary>All leases as they are now, the one due next first. Only until the next change.</summary>
+    /// <summary>
+    /// All leases in the order in which they are due. The enumeration is valid only until the next change.
+    /// </summary>
     public IEnumerable<Lease> Now => pages.SelectMany(static page => page);
 
-    /// <summary>All leases as they are now. Later changes are not in it.</summary>
+    /// <summary>Returns a copy of all leases, which later changes do not affect.</summary>
     public AllLeases All()
     {
         copies++;
         return AllLeases.InPages(pages.ToArray(), count);
     }
 
-    /// <summary>Adds a lease that is not in it.</summary>
+    /// <summary>Adds a lease, which must not be in the list yet.</summary>
     public void Add(in Lease lease)
     {
         count++;
         int at = PageOf(lease);
         if (at < 0 || IsBehindAll(at, lease))
         {
-            // Most leases come at the end. There, full pages stay full.
+            // Most leases come at the end. Starting a new page there keeps the full ones full.
             pages.Add(new Page(copies) { lease });
             return;
         }
@@ -49,7 +52,7 @@ internal sealed class LeasesByExpiry
         page.Insert(~page.BinarySearch(lease, Lease.ByExpiry), lease);
     }
 
-    /// <summary>Removes a lease that is in it, as it was added.</summary>
+    /// <summary>Removes a lease, which must be in the list with the same expiry.</summary>
     public void Remove(in Lease lease)
     {
         count--;
@@ -66,7 +69,7 @@ internal sealed class LeasesByExpiry
         JoinNext(at - 1);
     }
 
-    /// <summary>The page in whose span a lease lies; -1: there is no page.</summary>
+    /// <summary>Returns the position of the page in which a lease belongs, or -1 if there are no pages.</summary>
     private int PageOf(in Lease lease)
     {
         int low = 0,
@@ -100,7 +103,10 @@ internal sealed class LeasesByExpiry
         page.RemoveRange(Half, page.Count - Half);
     }
 
-    /// <summary>Two neighbours that hold little become one page, so the number of pages is bounded by the leases.</summary>
+    /// <summary>
+    /// Merges a page with the next one if both hold little, so that the number of pages stays in proportion to the
+    /// leases.
+    /// </summary>
     private void JoinNext(int at)
     {
         if (at >= 0 && at + 1 < pages.Count && pages[at].Count + pages[at + 1].Count <= PageLeases / 2)
@@ -122,8 +128,9 @@ internal sealed class LeasesByExpiry
         return pages[at];
     }
 
-    /// <summary>Leases in order, and never none.</summary>
-    /// <param name="madeAfter">So many copies were taken before. One that came later has this page, too.</param>
+    /// <summary>A page of leases in order, which is never empty.</summary>
+    /// <param name="madeAfter">The number of copies that were taken before this page was created. Any later copy shares
+    /// the page.</param>
     private sealed class Page(long madeAfter) : List<Lease>(PageLeases)
     {
         public long MadeAfter => madeAfter;

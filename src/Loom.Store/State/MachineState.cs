@@ -3,26 +3,28 @@ using Loom.Raft;
 namespace Loom.Store.State;
 
 /// <summary>
-/// Everything of the machine's state that is not a record: the one place where it is gathered, so that a checkpoint, a
-/// snapshot's header and a backup cannot forget a part of it.
-/// What a later version adds goes here with the next format. Equal states have equal bytes:
-/// <code>
-///   0 u8 format = 6 | 1 i64 revision | 9 i64 compacted revision (-1: never) | 17 i64 epoch
-/// 25 u32 length of the table of alarms | 29 u32 length of the table of leases | 33 u32 number of times
-/// 37 i64 erase revision | 45 the times (<see cref="RevisionTimes"/>) | the alarms (<see cref="AlarmTable"/>) | the leases
-/// (<see cref="AllLeases"/>) | users and roles (<see cref="AuthStateCodec"/>)
-/// </code>
-/// Format 7 is written only during an import, and ends with the <see cref="ImportState"/>.
-/// Little-endian. It has no checksum of its own: whatever
-/// holds it (a checkpoint's file, a snapshot's manifest) is checksummed as a whole before this is read.
+/// All of the replicated state that is not a record. It is gathered in this one place, so that a checkpoint, a snapshot
+/// or a backup cannot forget a part of it.
 /// </summary>
+/// <remarks>
+/// <para>What a later version adds goes here, with the next format. The encoding is little-endian, and equal states
+/// have equal bytes:</para>
+/// <code>
+///  0 u8 format = 6 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
+/// 25 u32 length of the alarms | 29 u32 length of the leases | 33 u32 number of times | 37 i64 erase revision
+/// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases) | the users (AuthStateCodec)
+/// </code>
+/// <para>Format 7 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
+/// here, because the checkpoint's file or the snapshot's manifest that holds these bytes is verified as a whole before
+/// they are read.</para>
+/// </remarks>
 /// <param name="Revision">The newest revision.</param>
-/// <param name="CompactRevision">History below it is gone.</param>
-/// <param name="Alarms">The alarms that are active.</param>
-/// <param name="Leases">The leases that are granted.</param>
-/// <param name="Auth">Users and roles.</param>
-/// <param name="Epoch">Grows whenever the state is taken up again from a backup, in a new cluster (decision 0014):
-/// revisions of different epochs are not of one history.</param>
+/// <param name="CompactRevision">The revision below which the history is gone.</param>
+/// <param name="Alarms">The active alarms.</param>
+/// <param name="Leases">The granted leases.</param>
+/// <param name="Auth">The users and roles.</param>
+/// <param name="Epoch">Grows each time that the state is restored from a backup into a new cluster (decision 0014).
+/// Revisions of different epochs do not belong to one history.</param>
 internal sealed record MachineState(
     long Revision,
     long CompactRevision,
@@ -38,16 +40,19 @@ internal sealed record MachineState(
     private const int HeaderBytes = 45;
     private const int TimeBytes = 16;
 
-    /// <summary>A store that nothing was written to: revision 1, as in etcd.</summary>
+    /// <summary>The state of a store to which nothing was written. As in etcd, it has revision 1.</summary>
     public static MachineState Initial { get; } = new(1, -1, AlarmTable.Empty, AllLeases.Empty, AuthState.Initial);
 
-    /// <summary>Null: no import runs.</summary>
+    /// <summary>The state of the running import, or null if there is none.</summary>
     public ImportState? Import { get; init; }
 
-    /// <summary>When the revisions were made.</summary>
+    /// <summary>The dates at which the revisions were made.</summary>
     public IReadOnlyList<RevisionTime> Times { get; init; } = [];
 
-    /// <summary>What a compaction at this revision drops must be in no replica's files (S11). It is 0 if nothing was erased.</summary>
+    /// <summary>
+    /// The revision of the last erase, or 0 if there was none. What a compaction at this revision drops must not stay
+    /// in any replica's files (rule S11).
+    /// </summary>
     public long EraseRevision { get; init; }
 
     public byte[] Encode()
@@ -77,7 +82,9 @@ internal sealed record MachineState(
         return writer.Written.ToArray();
     }
 
-    /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
+    /// <summary>Decodes the state from a checkpoint or snapshot.</summary>
+    /// <exception cref="RaftException">CannotOpen if a newer version wrote it, or Corruption if it is
+    /// damaged.</exception>
     public static MachineState Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
 
     private static MachineState Read(ref WireReader reader)

@@ -4,10 +4,12 @@ using Loom.Store.Model;
 namespace Loom.Store.State;
 
 /// <summary>
-/// What a set of permissions permits together: the unions of their ranges, for reading and for writing. A range is
-/// permitted when it lies in the union, also where no single permission covers it.
-/// Invariant: spans ascend and neither touch nor overlap, so that a permitted range lies in one of them.
+/// The keys that a set of permissions allows to be read, and those that it allows to be written. A range is permitted
+/// if it lies in the union of the permissions, even if no single one covers it.
 /// </summary>
+/// <remarks>
+/// Invariant: the spans ascend, and neither touch nor overlap. So a permitted range always lies within one span.
+/// </remarks>
 internal sealed class PermissionRanges
 {
     private readonly Span[] reads;
@@ -26,10 +28,10 @@ internal sealed class PermissionRanges
 
     public bool MayWrite(KeyRange range) => Contains(writes, range);
 
-    /// <summary>Whether each of these keys may be read.</summary>
+    /// <summary>Returns whether each of these keys may be read.</summary>
     public bool MayReadAll(ImmutableSortedSet<ReadOnlyMemory<byte>> keys) => ContainsAll(reads, keys);
 
-    /// <summary>Whether each of these keys may be written.</summary>
+    /// <summary>Returns whether each of these keys may be written.</summary>
     public bool MayWriteAll(ImmutableSortedSet<ReadOnlyMemory<byte>> keys) => ContainsAll(writes, keys);
 
     private static Span[] Union(IReadOnlyList<Permission> permissions, PermissionKind kind)
@@ -61,8 +63,8 @@ internal sealed class PermissionRanges
     }
 
     /// <summary>
-    /// Goes from span to span, not from key to key. The callers that may attach keys decide how many there are. And
-    /// this is asked for each put that names their lease. Keys in byte order.
+    /// Returns whether all keys of a sorted set lie in the spans. It steps from span to span and not from key to key,
+    /// because callers decide how many keys a lease has, and this runs for each put that names the lease.
     /// </summary>
     private static bool ContainsAll(Span[] spans, ImmutableSortedSet<ReadOnlyMemory<byte>> keys)
     {
@@ -86,17 +88,17 @@ internal sealed class PermissionRanges
                 return true;
             }
 
-            // The last key lies behind the span, so there is a first one that does.
+            // The last key lies beyond this span, so there is a first key beyond it.
             int next = keys.IndexOf(spans[at].End);
             key = keys[next >= 0 ? next : ~next];
         }
     }
 
-    /// <summary>What is asked for must begin in the span, also where the range is empty.</summary>
+    /// <summary>Returns whether a range lies within one span. Even an empty range must start in it.</summary>
     private static bool Contains(Span[] spans, KeyRange range) =>
         LastFrom(spans, range.Start.Span) is >= 0 and int at && spans[at].Covers(range);
 
-    /// <summary>The last span that begins at a key or before it; -1: none does.</summary>
+    /// <summary>Returns the position of the last span that starts at or before a key, or -1 if there is none.</summary>
     private static int LastFrom(Span[] spans, ReadOnlySpan<byte> start)
     {
         int low = 0,
@@ -117,9 +119,10 @@ internal sealed class PermissionRanges
         return low - 1;
     }
 
+    /// <summary>A contiguous range of permitted keys.</summary>
     /// <param name="Start">The first key.</param>
-    /// <param name="End">The first key after it; without <see cref="IsOpen"/>.</param>
-    /// <param name="IsOpen">It has no end.</param>
+    /// <param name="End">The first key after the span. It is unused if <see cref="IsOpen"/> is true.</param>
+    /// <param name="IsOpen">True if the span has no end.</param>
     private readonly record struct Span(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, bool IsOpen)
     {
         public static Span Of(KeyRange range)
@@ -129,12 +132,12 @@ internal sealed class PermissionRanges
                 return new(range.Start, default, IsOpen: true);
             }
 
-            // The key after a key is that key and a zero byte.
+            // The smallest key after a key is that key with a zero byte appended.
             byte[]? next = range.IsSingle ? [.. range.Start.Span, 0] : null;
             return new(range.Start, next ?? range.End, IsOpen: false);
         }
 
-        /// <summary>A span that begins at this key leaves no gap behind this one.</summary>
+        /// <summary>Returns whether a span that starts at this key would touch or overlap this one.</summary>
         public bool Reaches(ReadOnlySpan<byte> key) => IsOpen || key.SequenceCompareTo(End.Span) <= 0;
 
         public Span Through(in Span next) =>
@@ -142,7 +145,7 @@ internal sealed class PermissionRanges
             : next.End.Span.SequenceCompareTo(End.Span) > 0 ? this with { End = next.End }
             : this;
 
-        /// <summary>A range that begins no earlier.</summary>
+        /// <summary>Returns whether this span covers a range, which must not start before it.</summary>
         public bool Covers(KeyRange range) =>
             IsOpen
             || (

@@ -3,19 +3,20 @@ using Loom.Raft;
 
 namespace Loom.Store.State;
 
-/// <summary>Says that a revision, and each one before it, existed at a date.</summary>
+/// <summary>A mark that says that a revision, and each one before it, existed at a date.</summary>
 /// <param name="Revision">The last revision of that date.</param>
-/// <param name="Date">Milliseconds since 1970.</param>
+/// <param name="Date">The date in milliseconds since 1970.</param>
 internal readonly record struct RevisionTime(long Revision, long Date);
 
 /// <summary>
-/// When the revisions of the history were made (T7). People remember a time, and not a revision.
+/// Records when the revisions of the history were made, because people remember a time and not a revision (rule T7).
 /// </summary>
 /// <remarks>
-/// The table is bounded, so it forgets detail: of old revisions that are close together, only the last one keeps its mark.
-/// That errs in one direction. A revision may seem younger than it is, and never older. So the state "at 14:05" never has
-/// the mistake of 14:05:01, and compaction never drops younger history than it should.
-/// <para>It is a function of the log alone. Only the applier changes it, and others read it under the applier's lock.</para>
+/// <para>The table is bounded, so it forgets detail: of old revisions that are close together, only the last one keeps
+/// its mark. That errs in one direction only. A revision may seem younger than it is, but never older. So the state "at
+/// 14:05" never includes the mistake of 14:05:01, and compaction never drops younger history than it should.</para>
+/// <para>The table depends on the log alone. Only the applier changes it, and others read it under the applier's
+/// lock.</para>
 /// </remarks>
 internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
 {
@@ -26,7 +27,7 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
     private const long Hour = 60 * Minute;
     private const long Day = 24 * Hour;
 
-    // Revisions and dates both rise.
+    // Both the revisions and the dates ascend.
     private readonly List<RevisionTime> marks = [.. stored];
 
     /// <summary>The date of the oldest revision that has one, or null if none has.</summary>
@@ -41,7 +42,10 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
         }
     }
 
-    /// <summary>Returns null if the marks do not rise, or pass the newest revision.</summary>
+    /// <summary>
+    /// Decodes the marks. Returns null if there are too many, if they do not ascend, or if one is beyond the newest
+    /// revision.
+    /// </summary>
     public static RevisionTime[]? Read(ref WireReader reader, int count, long newest)
     {
         if (count is < 0 or > MaxMarks)
@@ -67,7 +71,10 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
 
     public RevisionTime[] ToArray() => [.. marks];
 
-    /// <summary>Notes a new revision. Writes of different members pass each other, so an earlier date counts as the last one.</summary>
+    /// <summary>
+    /// Notes the date of a new revision. Writes of different members can overtake each other, so a date before the last
+    /// one counts as the last one.
+    /// </summary>
     public void Add(long revision, long date)
     {
         if (marks is [.., var future] && date < future.Date - Hour)
@@ -92,15 +99,17 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
 
     public void Compact(long revision) => marks.RemoveRange(0, CountWhile(mark => mark.Revision < revision));
 
-    /// <summary>The newest revision that is known to have existed at a date, or 0 if there is none.</summary>
+    /// <summary>Returns the newest revision that is known to have existed at a date, or 0 if there is none.</summary>
     public long RevisionAt(long date) =>
         CountWhile(mark => mark.Date <= date) is > 0 and int count ? marks[count - 1].Revision : 0;
 
-    /// <summary>The first date at which a revision is known to have existed, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the first date at which a revision is known to have existed, or null if there is none.
+    /// </summary>
     public long? DateOf(long revision) =>
         CountWhile(mark => mark.Revision < revision) is int place && place < marks.Count ? marks[place].Date : null;
 
-    // A method of its own, so that a usual write allocates no closure.
+    // This is a separate method, so that an ordinary write allocates no closure.
     private void DropFrom(long date) => marks.RemoveAll(mark => mark.Date >= date);
 
     private static long StepAt(long age) =>
@@ -113,7 +122,9 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
             _ => long.MaxValue,
         };
 
-    /// <summary>Keeps the last mark of each second, minute, hour or day, by its age. About 11,000 are left at most.</summary>
+    /// <summary>
+    /// Keeps the last mark of each second, minute, hour or day, by its age. About 11,000 are left at most.
+    /// </summary>
     private void Thin(long now)
     {
         Span<RevisionTime> all = CollectionsMarshal.AsSpan(marks);
@@ -130,7 +141,10 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
         marks.RemoveRange(kept, marks.Count - kept);
     }
 
-    /// <summary>How many marks at the start meet a condition that, once false, stays so.</summary>
+    /// <summary>
+    /// Returns how many marks at the start meet a condition, by binary search. Once false, the condition must stay
+    /// false.
+    /// </summary>
     private int CountWhile(Func<RevisionTime, bool> holds)
     {
         (int low, int high) = (0, marks.Count);

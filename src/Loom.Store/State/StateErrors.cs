@@ -2,10 +2,12 @@ using Loom.Raft;
 
 namespace Loom.Store.State;
 
-/// <summary>Why a part of a checkpoint or snapshot cannot be read.</summary>
+/// <summary>Creates the errors for a part of a checkpoint or snapshot that cannot be decoded.</summary>
 internal static class StateErrors
 {
-    /// <summary>Reads a part from all of these bytes. If they end early, or more follow, the part is damaged.</summary>
+    /// <summary>
+    /// Decodes a part that must fill these bytes exactly. If they end early or some are left over, the part is damaged.
+    /// </summary>
     public static T Read<T>(string part, ReadOnlySpan<byte> bytes, WireDecoder<T> read)
     {
         try

@@ -3,9 +3,13 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// Index and records that belong together, and what of them is published. An installed snapshot replaces it as a whole
-/// (S3): readers take one and stay in it, so none of them ever looks up a key of one state in the records of another.
+/// A key index and the records that belong to it, with the revision and the other values that are published for
+/// readers.
 /// </summary>
+/// <remarks>
+/// An installed snapshot replaces the generation as a whole (rule S3). A reader takes one generation and keeps to it,
+/// so it never looks up a key of one state in the records of another.
+/// </remarks>
 internal sealed class StateGeneration(KeyIndex index, IRecordStore records, MachineState state, ContentSums content)
 {
     private long publishedRevision = state.Revision;
@@ -28,7 +32,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
 
     public long CompactRevision => Volatile.Read(ref publishedCompact);
 
-    /// <summary>Of the state; only another state has another.</summary>
+    /// <summary>The epoch of the state, which never changes within a generation.</summary>
     public long Epoch { get; } = state.Epoch;
 
     /// <summary>The alarms that are active.</summary>
@@ -44,19 +48,19 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
+    /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextLeaseExpiry => Volatile.Read(ref publishedLeaseExpiry);
 
-    /// <summary>Users and roles, and from which revision on they are what they are.</summary>
+    /// <summary>The users and roles, with the revision since which they have been in force.</summary>
     public PublishedAuth Auth => Volatile.Read(ref publishedAuth);
 
-    /// <summary>
-    /// What readers see now, at a revision that was not compacted when it was complete. A compaction that is published
-    /// between the two reads may stand above the revision;
-    /// such a view would refuse a read of the newest revision, and a reader that asks "was anything compacted since?"
-    /// would take its trimmed result for whole. It is taken again:
-    /// the revision is published before a compaction of it, so the second try sees it.
-    /// </summary>
+    /// <summary>A view of the newest published revision.</summary>
+    /// <remarks>
+    /// The revision and the compacted revision are two reads, and a compaction that is published between them may lie
+    /// above the revision. Such a view would refuse a read of the newest revision, and its reader would take a trimmed
+    /// result for complete. So both are read again. A revision is published before its compaction, so the next try sees
+    /// it.
+    /// </remarks>
     public ReadView View
     {
         get
@@ -74,8 +78,8 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     }
 
     /// <summary>
-    /// Sizes for status: what is in use is what the state holds, whatever of the rest was trimmed and given back so
-    /// far.
+    /// The sizes for the status. The bytes in use count only what the state holds, however much of the rest has been
+    /// reclaimed so far.
     /// </summary>
     public StoreSizes Sizes =>
         new(
@@ -83,7 +87,10 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
             Volatile.Read(ref bytesHeld) + (Volatile.Read(ref recordsHeld) * records.RecordOverheadBytes)
         );
 
-    /// <summary>Records that compaction has not dropped: the newest of each key, older ones, and deletions.</summary>
+    /// <summary>
+    /// The number of records that compaction has not dropped: the newest version of each key, older ones, and
+    /// tombstones.
+    /// </summary>
     public long Versions => Volatile.Read(ref recordsHeld);
 
     /// <summary>How many of the <see cref="Versions"/> are history.</summary>
@@ -92,7 +99,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// <summary>How many of the bytes in use are history.</summary>
     public long HistoryBytes => Volatile.Read(ref historyBytes);
 
-    /// <summary>The import that runs, or null. During one, no key is served (I1).</summary>
+    /// <summary>The running import, or null. No key is served during an import (rule I1).</summary>
     public ImportState? Import
     {
         get => Volatile.Read(ref field);
@@ -112,30 +119,36 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// </summary>
     public long InstalledCompactRevision { get; set; }
 
-    /// <summary>Known to be wrong (S5): neither read nor handed out.</summary>
+    /// <summary>
+    /// True if this state is known to be wrong. It is then neither read nor sent to other members (rule S5).
+    /// </summary>
     public bool IsCondemned => condemned;
 
     /// <summary>
-    /// Empty because it is only the place of a snapshot that is to come (S4): the log begins after it, so nothing is
-    /// ever applied to it.
+    /// True if this state is only an empty placeholder until a snapshot arrives (rule S4). The log starts after that
+    /// snapshot, so nothing is ever applied to this state.
     /// </summary>
     public bool IsAwaited { get; init; }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Marks this state as wrong. Any thread may call it.</summary>
     public void Condemn() => condemned = true;
 
-    /// <summary>The writer says what a compaction at the newest revision would drop.</summary>
+    /// <summary>
+    /// Publishes the count and size of what a compaction at the newest revision would drop. Only the writer calls it.
+    /// </summary>
     public void PublishHistory(in ContentSums history)
     {
         Volatile.Write(ref historyVersions, history.Records);
         Volatile.Write(ref historyBytes, history.Bytes + (history.Records * records.RecordOverheadBytes));
     }
 
-    /// <summary>The writer, after the index was published.</summary>
+    /// <summary>
+    /// Publishes a revision, with the values that belong to it. The writer calls it after it has published the index.
+    /// </summary>
     public void Publish(long revision, AlarmTable alarms, PublishedAuth auth, in ContentSums sums, LeaseTable leases)
     {
-        // Before the revision: who sees what was written after a permission was taken away must not find it still there
-        // (LocalReads has no lock).
+        // Users and roles come before the revision. Readers take no lock, and one that sees a write made after a
+        // permission was revoked must not still find that permission.
         Volatile.Write(ref publishedAuth, auth);
         Volatile.Write(ref publishedRevision, revision);
         Volatile.Write(ref publishedAlarms, alarms);
@@ -147,17 +160,17 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     }
 
     /// <summary>
-    /// The writer, after the revision and before the first key is trimmed: a reader that misses something asks for this
-    /// afterwards (Reads/LocalReads).
+    /// Publishes a compacted revision. The writer calls it after <see cref="Publish"/> and before it trims the first
+    /// key, because a reader checks this value afterwards to learn whether it may have missed something.
     /// </summary>
     public void PublishCompaction(long to) => Volatile.Write(ref publishedCompact, to);
 }
 
-/// <summary>Users and roles as they are published.</summary>
-/// <param name="State">They.</param>
-/// <param name="Since">The revision at which they became so: a read by them must not be of an older state, in which
-/// what they permit now may not have been.</param>
+/// <summary>The users and roles, as readers see them.</summary>
+/// <param name="State">The users and roles.</param>
+/// <param name="Since">The store's revision at which they came into force. They must not authorize a read of an older
+/// state, in which that read may not have been permitted.</param>
 internal sealed record PublishedAuth(AuthState State, long Since);
 
-/// <summary>Bytes of all records, and of those that are still needed.</summary>
+/// <summary>The bytes of all stored records, and of those that are still needed.</summary>
 internal readonly record struct StoreSizes(long TotalBytes, long InUseBytes);

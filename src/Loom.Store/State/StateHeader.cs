@@ -6,13 +6,15 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// What a state says of itself before its records: enough to check whether all of them came. Little-endian:
-/// <code>
-///    0 u32 magic "LMSH" | 4 u16 format = 1 | 6 u16 zero | 8 u32 CRC-32C of all other bytes
-/// 12 i64 live keys | 20 i64 records | 28 i64 bytes of records | 36 u128 content hash | 52 what is not a record
-/// (MachineState)
-/// </code>
+/// Describes a state in a checkpoint or snapshot, ahead of its records. Its sums show whether all records have arrived.
 /// </summary>
+/// <remarks>
+/// <para>The encoding is little-endian:</para>
+/// <code>
+///  0 u32 magic "LMSH" | 4 u16 format = 1 | 6 u16 zero | 8 u32 CRC-32C of all other bytes
+/// 12 i64 live keys | 20 i64 records | 28 i64 bytes of records | 36 u128 content hash | 52 MachineState
+/// </code>
+/// </remarks>
 internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineState State)
 {
     private const uint Magic = 0x4853_4D4C;
@@ -34,7 +36,9 @@ internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineSt
         return bytes;
     }
 
-    /// <exception cref="RaftException">CannotOpen: a newer version made it. Corruption: it is damaged.</exception>
+    /// <summary>Verifies and decodes a header.</summary>
+    /// <exception cref="RaftException">CannotOpen if a newer version wrote it, or Corruption if it is
+    /// damaged.</exception>
     public static StateHeader Decode(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < FixedBytes || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)

@@ -2,12 +2,13 @@ using Loom.Store.Model;
 
 namespace Loom.Store.State;
 
-/// <summary>Whether a token that was given is still good in a state.</summary>
+/// <summary>Decides whether a token is still valid under given users and roles.</summary>
 internal static class TokenValidity
 {
     /// <summary>
-    /// It still stands for its user: who was not deleted, nor given another password, since. That follows from the
-    /// state, whatever this member missed of the log, so a token never stands for another user of the same name.
+    /// Returns whether a token still stands for its user: since it was issued, the user was not deleted or given a new
+    /// password, and authentication has stayed enabled. That follows from the state, whatever this member has missed of
+    /// the log. So a token never stands for a later user of the same name.
     /// </summary>
     public static bool StandsIn(this KnownToken token, AuthState state) =>
         state.FindUser(token.User) is { } user

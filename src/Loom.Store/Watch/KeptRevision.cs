@@ -4,15 +4,17 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// The changes of a recent revision as records in one array, each behind its length. Objects for each change would live
-/// just long enough for the garbage collector to move them twice. So an event is made only when a watcher wants it.
+/// The changes of one recent revision, packed as length-prefixed records in one array. An object for each change would
+/// live just long enough for the garbage collector to move it twice. So an event is created only when a watcher wants
+/// it.
 /// </summary>
 internal sealed class KeptRevision
 {
     private readonly byte[] records;
 
-    /// <param name="changes">At least one.</param>
-    /// <param name="mostBytes">Of a larger revision, only the size is kept.</param>
+    /// <summary>Packs the changes of a revision.</summary>
+    /// <param name="changes">The changes, of which there must be at least one.</param>
+    /// <param name="mostBytes">The max size to keep. Of a larger revision, only the size is kept.</param>
     public KeptRevision(ReadOnlySpan<Change> changes, long mostBytes)
     {
         (Revision, Count) = (changes[0].At.Main, changes.Length);
@@ -37,11 +39,12 @@ internal sealed class KeptRevision
 
     public int Count { get; }
 
-    /// <summary>What its events weigh.</summary>
+    /// <summary>The bytes of memory that the revision's events would take.</summary>
     public long Bytes { get; }
 
-    /// <param name="at">Begins as 0.</param>
-    /// <param name="record">The next one.</param>
+    /// <summary>Reads the next record, and returns false after the last.</summary>
+    /// <param name="at">The offset of the next record. Start with 0.</param>
+    /// <param name="record">The record.</param>
     public bool TryNext(ref int at, out ReadOnlyMemory<byte> record)
     {
         bool hasNext = at < records.Length;
@@ -52,7 +55,10 @@ internal sealed class KeptRevision
         return hasNext;
     }
 
-    /// <summary>An event that a caller keeps must not keep the other changes in memory.</summary>
+    /// <summary>
+    /// Creates the event for one of the records. It copies the bytes if there are other changes, because a caller that
+    /// keeps the event must not keep those in memory.
+    /// </summary>
     public PublishedEvent EventOf(ReadOnlyMemory<byte> record) =>
         PublishedEvent.Read(new(Revision, 0), Count == 1 ? record : record.ToArray());
 }

@@ -4,10 +4,10 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// The watchers that lack nothing, and the hand-out of a revision to those of them that it concerns. One that has no
-/// room for it falls behind, and is not here any more. Guarded by the hub's lock.
+/// Holds the live watchers, which are those that have caught up, and hands each revision to those that it concerns. A
+/// watcher that has no room for a revision falls behind, and is removed. The hub's lock guards this class.
 /// </summary>
-/// <param name="limits">How much a watcher may queue.</param>
+/// <param name="limits">Says how many revisions a watcher may queue.</param>
 internal sealed class LiveWatchers(WatchLimits limits)
 {
     private readonly WatcherIndex index = new();
@@ -17,7 +17,7 @@ internal sealed class LiveWatchers(WatchLimits limits)
 
     public int Count => index.Count;
 
-    /// <summary>A watcher lacks nothing, or nothing more.</summary>
+    /// <summary>Makes a watcher live. It must have caught up.</summary>
     public void Join(Watcher watcher)
     {
         index.Add(watcher);
@@ -29,7 +29,8 @@ internal sealed class LiveWatchers(WatchLimits limits)
     public void Remove(Watcher watcher) => index.Remove(watcher);
 
     /// <summary>
-    /// No watcher is live any more; each lacks what comes from a revision on, unless it wanted to begin later.
+    /// Makes all live watchers fall behind from a revision on, and adds them to <paramref name="told"/>. A watcher that
+    /// wanted to start later keeps its later start.
     /// </summary>
     public void FallBehind(long from, List<Watcher> told)
     {

@@ -2,7 +2,7 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Watch;
 
-/// <summary>One change as watchers get it; shared by all of them.</summary>
+/// <summary>One change as an event for watchers. All watchers share the same object.</summary>
 internal sealed class PublishedEvent(WatchEvent plain)
 {
     private WatchEvent? withPrevious;
@@ -23,10 +23,10 @@ internal sealed class PublishedEvent(WatchEvent plain)
         set => Volatile.Write(ref withPrevious, value);
     }
 
-    /// <summary>The objects around key and value.</summary>
+    /// <summary>The bytes that an event's objects take, besides its key and value.</summary>
     public const int Overhead = 192;
 
-    /// <summary>The event keeps the bytes.</summary>
+    /// <summary>Decodes a record into an event, which refers to the record's bytes without copying them.</summary>
     public static PublishedEvent Read(RecordKey at, ReadOnlyMemory<byte> record) =>
         new(
             new WatchEvent(

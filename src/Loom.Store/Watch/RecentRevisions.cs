@@ -4,10 +4,14 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// The newest revisions, without a gap, for watchers that are at most a little late. They are bounded in revisions and
-/// in bytes, and the oldest go first. The newest one alone may have eight times as many bytes. Nothing is kept until
-/// the first watch begins. The lock is held for a few copies of references only: the applier takes it once per batch.
+/// A ring buffer of the newest revisions, without gaps, for watchers that are at most a little late. Nothing is kept
+/// until the first watch starts.
 /// </summary>
+/// <remarks>
+/// It is bounded in revisions and in bytes, and the oldest are evicted first. The newest revision alone may have eight
+/// times the limit of bytes. The applier takes the lock once for each batch, so it is held only to copy a few
+/// references.
+/// </remarks>
 internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
 {
     private const int LargestTimes = 8;
@@ -20,14 +24,14 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     private long bytes;
     private bool keeps;
 
-    /// <summary>From now on it keeps what is published.</summary>
+    /// <summary>True if published revisions are kept. The first watch sets it.</summary>
     public bool Keeps
     {
         get => Volatile.Read(ref keeps);
         set => Volatile.Write(ref keeps, value);
     }
 
-    /// <summary>The applier: what an entry changes, before it is published.</summary>
+    /// <summary>Packs the changes of an entry before they are published. The applier calls it.</summary>
     public void Stage(ReadOnlySpan<Change> changes)
     {
         if (!changes.IsEmpty && Keeps)
@@ -36,7 +40,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
         }
     }
 
-    /// <summary>The applier: what it staged is published.</summary>
+    /// <summary>Adds the staged revisions to the buffer. The applier calls it once they are published.</summary>
     public void AddStaged()
     {
         if (staged.Count > 0)
@@ -47,8 +51,8 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     }
 
     /// <summary>
-    /// The applier: revisions that follow each other. Where they do not join what is there, because nothing was kept
-    /// before, that is forgotten.
+    /// Adds consecutive revisions. If they do not follow the buffered ones, because nothing was kept in between, the
+    /// old ones are dropped. The applier calls it.
     /// </summary>
     public void Add(ReadOnlySpan<KeptRevision> revisions)
     {
@@ -66,7 +70,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
         }
     }
 
-    /// <summary>Forgets everything: the state is another one, at this revision.</summary>
+    /// <summary>Empties the buffer, because the state was replaced by one at this revision.</summary>
     public void Reset(long revision)
     {
         staged.Clear();
@@ -77,7 +81,8 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     }
 
     /// <summary>
-    /// Copies what it has from a revision on, as far as it fits. False: that revision is not here any more, or not yet.
+    /// Copies as many revisions as fit, starting at <paramref name="from"/>. Returns false if that revision is no
+    /// longer here, or not yet.
     /// </summary>
     public bool TryCopy(long from, Span<KeptRevision> copies, out int count)
     {
@@ -106,9 +111,9 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
         places[Place(next++)] = revision;
         bytes += revision.Bytes;
 
-        // The newest stays until the next one comes, though it is larger than all of them may be together: every live
-        // watch looks at it, and none should have to read it from the history. It was in memory as a whole a moment
-        // ago; but one that is far too large (a transaction that deletes millions of keys) is not held on to.
+        // The newest revision stays until the next one comes, even if it exceeds the limit alone. Every live watch
+        // looks at it, and none should have to read it from the history. It was in memory a moment ago anyway. Only one
+        // that is far too large, such as a delete of millions of keys, is not kept.
         while (
             next - first > maxRevisions - 1
             || (bytes > maxBytes && (next - first > 1 || bytes > LargestTimes * maxBytes) && first < next)

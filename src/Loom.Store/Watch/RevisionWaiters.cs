@@ -14,13 +14,14 @@ internal sealed class RevisionWait : IComparable<RevisionWait>
     public long Revision { get; }
 
     /// <summary>
-    /// Ends when the revision is published; is cancelled when the store closes. Continuations run on the thread pool.
+    /// Completes when the revision is published, and is cancelled when the store closes. Continuations run on the
+    /// thread pool.
     /// </summary>
     public Task Task => Source.Task;
 
     internal TaskCompletionSource Source { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>By revision; among equals by age, so that each has a place of its own.</summary>
+    /// <summary>Orders waits by revision and then by age, so that no two are equal in a sorted set.</summary>
     public int CompareTo(RevisionWait? other) =>
         other is null ? 1
         : Revision != other.Revision ? Revision.CompareTo(other.Revision)
@@ -28,13 +29,15 @@ internal sealed class RevisionWait : IComparable<RevisionWait>
 }
 
 /// <summary>
-/// Callers that wait until this replica has applied a revision. They read their own writes with the token that a write
-/// returned.
-/// Bounded: beyond <see cref="Limit"/> a new caller is refused. So a caller that stops waiting must say so
-/// (<see cref="Abandon"/>). Otherwise its place would be lost until that revision comes, which may be never.
-/// The applier releases the callers after it published, and pays one volatile read while none waits. Continuations run
-/// on the thread pool, never on the applier's thread (N1).
+/// The callers that wait until this replica has applied a revision, for example to read their own write by the revision
+/// that it returned.
 /// </summary>
+/// <remarks>
+/// <para>Beyond <see cref="Limit"/> waiters, a new one is refused. So a caller that stops waiting must call
+/// <see cref="Abandon"/>. Otherwise it would count until that revision comes, which may be never.</para>
+/// <para>The applier releases the callers after it has published, which costs it one volatile read while none waits.
+/// Continuations run on the thread pool, and never on the applier's thread (rule N1).</para>
+/// </remarks>
 internal sealed class RevisionWaiters
 {
     public const int Limit = 65_536;
@@ -44,12 +47,12 @@ internal sealed class RevisionWaiters
     private long made;
     private int count;
 
-    /// <summary>How many wait now.</summary>
+    /// <summary>The number of callers that are waiting.</summary>
     public int Count => Volatile.Read(ref count);
 
     /// <summary>
-    /// A wait until <paramref name="revision"/> is published, or null when too many wait. The caller looks at the
-    /// published revision again afterwards.
+    /// Registers a wait for <paramref name="revision"/>, or returns null if too many are waiting. The caller must check
+    /// the published revision again afterwards, because it may have arrived just before.
     /// </summary>
     public RevisionWait? Wait(long revision)
     {
@@ -71,7 +74,7 @@ internal sealed class RevisionWaiters
     }
 
     /// <summary>
-    /// The caller waits no longer: gives its place back. Nothing happens when it was released meanwhile.
+    /// Removes the wait of a caller that has stopped waiting. It does nothing if the wait was already released.
     /// </summary>
     public void Abandon(RevisionWait wait)
     {
@@ -82,7 +85,9 @@ internal sealed class RevisionWaiters
         }
     }
 
-    /// <summary>Called after <paramref name="revision"/> was published.</summary>
+    /// <summary>
+    /// Completes the waits up to <paramref name="revision"/>. Call it after that revision is published.
+    /// </summary>
     public void Release(long revision)
     {
         // The full fence pairs with the one at the end of Wait: either the waiter sees the revision, or we see the
@@ -105,7 +110,7 @@ internal sealed class RevisionWaiters
         }
     }
 
-    /// <summary>The store closes: everyone still waiting is cancelled.</summary>
+    /// <summary>Cancels all waits, because the store is closing.</summary>
     public void Close()
     {
         lock (gate)

@@ -4,10 +4,13 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// Drives the hub of a store: hands out what was published, as soon as it is, and marks progress by time. One task on
-/// the thread pool; it is at the edge, beside the facade: nothing below it knows of timers or tasks (T2). Where the
-/// pool is slow, watches are late and nothing else is.
+/// Drives the <see cref="WatchHub"/> from one task on the thread pool. It hands out revisions as soon as they are
+/// published, and sends progress marks on a timer.
 /// </summary>
+/// <remarks>
+/// The hub itself knows nothing of timers or tasks (rule T2). If the pool is slow, watches are late, but nothing else
+/// is.
+/// </remarks>
 internal sealed class WatchDispatcher : IAsyncDisposable
 {
     private const int Budget = 64;
@@ -20,17 +23,19 @@ internal sealed class WatchDispatcher : IAsyncDisposable
     private readonly TimeSpan tick;
     private readonly Func<string?> failure;
 
-    // Never disposed: its wait handle is never used, and the applier may signal late.
+    // This is never disposed of: its wait handle is never used, and the applier may signal late.
     private readonly SemaphoreSlim signal = new(0);
     private readonly CancellationTokenSource closing = new();
     private readonly Task running;
     private int signalled;
 
-    /// <param name="hub">What it drives.</param>
-    /// <param name="failure">Why this member serves nothing more, or null; asked now and then.</param>
-    /// <param name="progressInterval">When a quiet watch that wants it is told of progress.</param>
-    /// <param name="time">The clock for that.</param>
-    /// <param name="log">Its own failure.</param>
+    /// <summary>Starts the task.</summary>
+    /// <param name="hub">The hub to drive.</param>
+    /// <param name="failure">Returns why this member has failed, or null. It is polled.</param>
+    /// <param name="progressInterval">How long a watch that wants progress marks must be quiet before it gets
+    /// one.</param>
+    /// <param name="time">The clock for that interval.</param>
+    /// <param name="log">Gets the error if the dispatcher itself fails.</param>
     public WatchDispatcher(
         WatchHub hub,
         Func<string?> failure,
@@ -49,7 +54,7 @@ internal sealed class WatchDispatcher : IAsyncDisposable
         running = RunAsync(closing.Token);
     }
 
-    /// <summary>Ends it, and with it every watch.</summary>
+    /// <summary>Stops the task, and ends every watch.</summary>
     public async ValueTask DisposeAsync()
     {
         hub.Published = null;
@@ -59,7 +64,8 @@ internal sealed class WatchDispatcher : IAsyncDisposable
         closing.Dispose();
     }
 
-    // The applier's thread: once per batch, and only where the last signal was seen.
+    // This runs on the applier's thread once for each batch. It releases the semaphore only if the last signal has been
+    // seen.
     private void Signal()
     {
         if (Interlocked.Exchange(ref signalled, 1) == 0)
@@ -94,7 +100,7 @@ internal sealed class WatchDispatcher : IAsyncDisposable
             }
         }
         catch (OperationCanceledException) { }
-        // Whatever it is: no watch may fall silent without a word.
+        // Whatever has gone wrong, end all watches, so that none just falls silent.
         catch (Exception exception)
         {
             log.LogCritical(
@@ -108,7 +114,10 @@ internal sealed class WatchDispatcher : IAsyncDisposable
 
     private long Now => (long)time.GetElapsedTime(0).TotalMilliseconds;
 
-    /// <summary>Up to a tenth more, each watcher another part of it: they are not all told at once.</summary>
+    /// <summary>
+    /// Returns the progress interval of a watcher, in milliseconds. It has a jitter of up to a tenth, so that the marks
+    /// are not all sent at once.
+    /// </summary>
     private long Interval(Watcher watcher) =>
         progressMilliseconds + (progressMilliseconds * (long)(((ulong)watcher.Id * 2_654_435_761) % 100) / 1000);
 }

@@ -1,6 +1,8 @@
 namespace Loom.Store.Watch;
 
-/// <summary>Why a watch ends: code, cause, fix, in that order.</summary>
+/// <summary>
+/// Creates the errors that end a watch. Each has a code, and a message with the cause and then the fix.
+/// </summary>
 internal static class WatchEnds
 {
     public static WatchCompactedException Compacted(long from, long compacted) =>

@@ -2,8 +2,8 @@ using Loom.Store.State;
 
 namespace Loom.Store.Watch;
 
-/// <summary>What a watcher lacks that is behind.</summary>
-/// <param name="State">Its history has all of it, unless it was compacted.</param>
-/// <param name="From">The first revision.</param>
-/// <param name="UpTo">The last one.</param>
+/// <summary>The revisions that a watcher has yet to read in order to catch up.</summary>
+/// <param name="State">The state whose history has them, unless they were compacted.</param>
+/// <param name="From">The first missing revision.</param>
+/// <param name="UpTo">The last missing revision.</param>
 internal readonly record struct WatchGap(StateGeneration State, long From, long UpTo);

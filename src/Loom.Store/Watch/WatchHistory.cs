@@ -6,36 +6,38 @@ using Loom.Store.State;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// Events of the past, from index and records (S2 keeps every version above the compacted revision): in bounded steps,
-/// on the thread of the reader, while the applier goes on.
-/// A range of few keys is found in the index; a wide one, or a short time, by going through the revisions one by one:
-/// the key of a record is its revision.
+/// Reads past events for a watch from the index and the records, which have every version above the compacted revision
+/// (rule S2). It works in bounded steps on the reader's thread, while the applier goes on.
 /// </summary>
+/// <remarks>
+/// There are two ways. If the range has few versions, the index finds them. For a wide range or a short time it is
+/// faster to read the revisions one by one, because records are stored by revision.
+/// </remarks>
 internal static class WatchHistory
 {
-    // A step ends behind the revision with which it has so many events, or so many bytes; and nothing more is read once
-    // so many bytes were, whosever they are.
+    // A step ends after the revision with which it reaches this many events or bytes. It also stops reading after this
+    // many bytes of records, whether or not they are in the range.
     private const int MaxEvents = 1000;
     private const long MaxBytes = 1 << 20;
 
-    // Revisions of one step, and up to which nothing is searched.
+    // The max number of revisions that one step reads one by one. For a gap up to this size, the index is not searched.
     private const int Page = 256;
 
-    // Records that are read together: few at first, as their size is not known yet.
+    // The number of records that are read together. It starts small, because their size is not known yet.
     private const int FirstReads = 8;
     private const int MaxReads = 64;
 
-    // Versions that the index may look at before going through the revisions is the better way.
+    // If the range has more versions than this, reading the revisions one by one is the better way.
     private const int IndexBudget = 16_384;
 
-    // Changes of one revision that are read together, once it is known to have many.
+    // The max number of changes of one revision that are read together, once it is known to have many.
     private const int SubPage = 256;
 
     /// <summary>
-    /// Adds the events of revisions from <paramref name="from"/> on to <paramref name="found"/>, whole revisions, in
-    /// order. Returns the revision through which they are complete, at most
-    /// <paramref name="upTo"/>; 0: <paramref name="from"/> is compacted.
+    /// Adds the events of whole revisions to <paramref name="found"/>, in order, starting at <paramref name="from"/>.
     /// </summary>
+    /// <returns>The revision through which the events are complete, which is at most <paramref name="upTo"/>. It is 0
+    /// if <paramref name="from"/> is compacted.</returns>
     public static long Read(StateGeneration state, WatchQuery query, long from, long upTo, List<PublishedEvent> found)
     {
         RecordKey? missed = null;
@@ -49,14 +51,14 @@ internal static class WatchHistory
 
             try
             {
-                // At the compacted revision itself not every change is there any more, and only the index knows which.
+                // Some changes of the compacted revision itself may be gone, and only the index knows which are left.
                 long read =
                     from == compacted ? ReadCompacted(state, query, from, found)
                     : upTo - from >= Page && TryReadByKeys(state, query, from, upTo, found, out long through) ? through
                     : ReadByRevisions(state, query, from, Math.Min(upTo, from + Page - 1), found);
 
-                // Compaction publishes its revision before it trims: only then can something have been missed, of the
-                // first revision too if that is the compacted one now.
+                // Compaction publishes its revision before it trims. So something can be missing only if that revision
+                // has moved, and has reached our first revision.
                 long now = state.CompactRevision;
                 if (now == compacted || now < from)
                 {
@@ -65,8 +67,8 @@ internal static class WatchHistory
             }
             catch (RecordGoneException gone)
             {
-                // Trimming takes a change out of the index before its record goes: in the compacted revision, the same
-                // one is missed once at most.
+                // Trimming removes a change from the index before its record. So a record of the compacted revision can
+                // be missed once, but twice is corruption.
                 long now = state.CompactRevision;
                 if (now < from || (now == compacted && gone.At == missed))
                 {
@@ -80,7 +82,9 @@ internal static class WatchHistory
         }
     }
 
-    /// <summary>The pair before an event; null: none, or it is compacted or lost.</summary>
+    /// <summary>
+    /// Returns the key's pair before an event, or null if there was none, or if it is compacted or lost.
+    /// </summary>
     public static KeyValue? Previous(Func<StateGeneration> current, PublishedEvent change)
     {
         long at = change.Plain.KeyValue.ModRevision.Number - 1;
@@ -111,7 +115,8 @@ internal static class WatchHistory
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.Corruption)
             {
-                // The event is the put or delete that mends the key (S9). It must not end the watches of other keys.
+                // The previous value is lost, and this event is the put or delete that fixes the key (rule S9). That
+                // must not end a watch that also covers other keys.
                 return null;
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped && current() != state) { }
@@ -132,7 +137,9 @@ internal static class WatchHistory
         return revision;
     }
 
-    /// <summary>False: the range has too many versions for this way.</summary>
+    /// <summary>
+    /// Reads one step by finding the range's versions in the index. Returns false if there are too many for that.
+    /// </summary>
     private static bool TryReadByKeys(
         StateGeneration state,
         WatchQuery query,
@@ -153,7 +160,7 @@ internal static class WatchHistory
         int count = Math.Min(keys.Count, MaxEvents);
         if (count < keys.Count)
         {
-            // The revision in which the step ends stays whole.
+            // A step never splits a revision.
             through = keys[count - 1].Main;
             while (count < keys.Count && keys[count].Main == through)
             {
@@ -165,7 +172,9 @@ internal static class WatchHistory
         return true;
     }
 
-    /// <summary>Goes through all changes of some revisions.</summary>
+    /// <summary>
+    /// Reads one step by going through all changes of each revision. Returns the last revision that it has read.
+    /// </summary>
     private static long ReadByRevisions(
         StateGeneration state,
         WatchQuery query,
@@ -174,7 +183,7 @@ internal static class WatchHistory
         List<PublishedEvent> found
     )
     {
-        // The revision of an empty store changed nothing.
+        // Revision 1 is that of the empty store, and has no changes.
         from = Math.Max(from, MachineState.Initial.Revision + 1);
         if (from > upTo)
         {
@@ -230,8 +239,8 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// The third and every further change of a revision: they are numbered without a gap, so the first that is missing
-    /// is behind the last. Returns the bytes read.
+    /// Reads the changes of a revision from the third on, and returns the bytes read. They are numbered without gaps,
+    /// so the first missing one marks the end.
     /// </summary>
     private static long ReadRest(IRecordReads records, WatchQuery query, long revision, List<PublishedEvent> found)
     {
@@ -260,7 +269,9 @@ internal static class WatchHistory
         }
     }
 
-    /// <summary>One that is missing between others is gone.</summary>
+    /// <summary>
+    /// Throws if a record follows a missing one, because the missing one is then gone and does not mark the end.
+    /// </summary>
     private static void RequireEnd(ReadOnlySpan<ReadOnlyMemory<byte>> results, RecordKey missing)
     {
         foreach (ReadOnlyMemory<byte> result in results)
@@ -284,8 +295,8 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// Records whose keys are in the range. Returns the revision behind which there was no room for more; null: there
-    /// was for all.
+    /// Reads records whose keys are in the range. Returns the last revision that fitted into the step, or null if all
+    /// did.
     /// </summary>
     private static long? ReadRecords(
         IRecordReads records,
@@ -325,7 +336,10 @@ internal static class WatchHistory
 
     private static LoomException Corruption(RecordGoneException gone) => RecordCodec.Malformed(gone.At, "is gone");
 
-    /// <summary>A walk that finds the versions of a range from a revision on. A page is the budget of the index.</summary>
+    /// <summary>
+    /// Returns a walk that collects the versions of a range from a revision on. One page of it is the
+    /// <see cref="IndexBudget"/>.
+    /// </summary>
     private static VersionPages Find(
         KeyIndex index,
         KeyRange range,
@@ -339,7 +353,7 @@ internal static class WatchHistory
 
         bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool _)
         {
-            // The walk begins at the range's first key: outside of the range it has left it.
+            // The walk starts at the range's first key, so a key outside the range means that it is finished.
             bool isInside = range.Contains(key);
             if (isInside && at.Main >= from)
             {

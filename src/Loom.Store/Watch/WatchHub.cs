@@ -4,30 +4,31 @@ using Loom.Store.State;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// Brings revisions from the applier to the watchers. The applier only adds what it published to the recent revisions,
-/// and signals. The caller of <see cref="Dispatch"/> hands each revision to the live watchers that it concerns. A
-/// reader that is behind catches up by itself (<see cref="WatcherReader"/>). So neither a slow watcher nor many of them
-/// delay the applier or each other.
+/// Brings revisions from the applier to the watchers, so that neither a slow watcher nor many of them delay the applier
+/// or each other.
 /// </summary>
 /// <remarks>
+/// <para>The applier only adds what it has published to the recent revisions, and signals. The caller of
+/// <see cref="Dispatch"/> hands each revision to the <i>live</i> watchers that it concerns. A watcher that is
+/// <i>behind</i> gets nothing, and its reader catches up by itself (<see cref="WatcherReader"/>).</para>
 /// <code>
 /// applier ─── Publish ──► recent revisions ─┬─ Dispatch ─► LiveWatchers ─► queues of live watchers ─► reader
 ///                                           └─ when the reader lacks something that is still there ──► reader
 /// index and records (history) ──────────────── when the reader lacks something older ────────────────► reader
 /// </code>
-/// <c>dispatched</c> is the revision up to which every live watcher has been handed everything. A watcher becomes live
-/// when it lacks nothing up to there. That is asked under the lock under which the next revision is handed out. So no
-/// revision is lost at the switch, and none comes twice.
+/// <para>Invariant: every live watcher has been handed everything up to the revision <c>dispatched</c>. A watcher
+/// becomes live when it has read up to there. That is checked under the same lock under which the next revision is
+/// handed out, so no revision is lost at the switch, and none comes twice (rule W2).</para>
 /// </remarks>
 internal sealed class WatchHub
 {
-    /// <summary>Watches on one member; more are refused.</summary>
+    /// <summary>The max number of watches on one member. Further ones are refused.</summary>
     public const int Limit = 1_000_000;
 
     private readonly Lock gate = new();
     private readonly LiveWatchers live;
 
-    // Live or behind. Each knows its place, so one goes as fast as it comes, however many there are.
+    // All watchers, live or behind. Each knows its own node, so removing one takes constant time.
     private readonly LinkedList<Watcher> all = new();
     private readonly KeptRevision[] one = new KeptRevision[1];
     private StateGeneration state;
@@ -45,21 +46,24 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Called when there is something to dispatch, on the applier's thread or on that of a caller that begins a watch.
-    /// It must only signal.
+    /// Is called when there is something to dispatch, on the applier's thread or on that of a caller that starts a
+    /// watch. It must only signal.
     /// </summary>
     public Action? Published { get; set; }
 
-    /// <summary>The newest revisions. Any thread.</summary>
+    /// <summary>The buffer of the newest revisions. Any thread may use it.</summary>
     public RecentRevisions Recent { get; }
 
-    /// <summary>The state that is in force. Any thread.</summary>
+    /// <summary>The current generation of the state. Any thread may read it.</summary>
     public StateGeneration State => Volatile.Read(ref state);
 
     /// <summary>How many watches there are.</summary>
     public int Count => count;
 
-    /// <summary>The ranges of so many watches, for an operator. One that is not live is reading history.</summary>
+    /// <summary>
+    /// Returns the ranges of up to <paramref name="most"/> watches, for an operator. A watch that is not live is
+    /// reading history.
+    /// </summary>
     public List<(KeyRange Range, bool IsLive)> Some(int most)
     {
         lock (gate)
@@ -68,7 +72,9 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>The applier, after the revision was published.</summary>
+    /// <summary>
+    /// Makes the revisions up to this one available to the watchers. The applier calls it after it has published them.
+    /// </summary>
     public void Publish(long revision)
     {
         if (State.Import is not null)
@@ -87,7 +93,10 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>The applier: another state is in force. Watchers go on in its history, or are told why not.</summary>
+    /// <summary>
+    /// Switches to a state that has replaced the old one. The watchers continue in its history, or end with the reason
+    /// why they cannot. The applier calls it.
+    /// </summary>
     public void Replace(StateGeneration next)
     {
         List<Watcher> told = [];
@@ -117,11 +126,12 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// This member's state was wrong (S5). It is unknown since when, so the events that it delivered may be wrong, too.
+    /// Ends all watches, because this member's state was found to be wrong (rule S5). It is unknown since when, so the
+    /// events already delivered may be wrong too.
     /// </summary>
     public void Condemn() => EndAll(WatchEnds.Lost);
 
-    /// <summary>This member applies nothing more.</summary>
+    /// <summary>Ends all watches, because this member has failed and applies nothing more.</summary>
     public void Fail(string why) => EndAll(() => WatchEnds.Failed(why));
 
     public void EndAll(Func<LoomException> why)
@@ -132,7 +142,7 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>No watch lives longer, and none begins.</summary>
+    /// <summary>Ends all watches, and refuses new ones.</summary>
     public void Close()
     {
         lock (gate)
@@ -143,10 +153,9 @@ internal sealed class WatchHub
         EndAll(Refusals.Closed);
     }
 
-    /// <summary>
-    /// Begins a watch. Returns the revision of this replica at that moment: from 0 on it delivers everything above it.
-    /// It may end at once; its owner is told of that like of everything else.
-    /// </summary>
+    /// <summary>Starts a watch. It may end at once, which its owner learns in the usual way.</summary>
+    /// <returns>The replica's current revision. A watch without a start revision delivers everything above
+    /// it.</returns>
     public Revision Add(Watcher watcher)
     {
         Revision now;
@@ -155,12 +164,12 @@ internal sealed class WatchHub
         {
             RequireOpen(watcher);
 
-            // What is published from now on is kept. What an applier under way did not keep is read from the history.
+            // From now on published revisions are kept. What a batch under way has not kept is read from the history.
             Recent.Keeps = true;
             if (live.Count == 0)
             {
-                // No live watcher was handed anything, so none lacks it. Standing further back, the first revision that
-                // is published next would look as if it came late.
+                // Without live watchers, nothing needs to be handed out, so skip ahead. Otherwise the next revision
+                // would look as if the dispatcher were late.
                 dispatched = Math.Max(dispatched, Volatile.Read(ref published));
             }
 
@@ -182,8 +191,8 @@ internal sealed class WatchHub
                 watcher.Signal();
             }
 
-            // Asked after the hub has noted that there is a watch. Either the applier sees that and signals, or what it
-            // published is seen here.
+            // Check only after noting that there is a watch. Then either the applier sees the watch and signals, or we
+            // see here what it has published.
             Interlocked.MemoryBarrier();
             isLate = Volatile.Read(ref published) > dispatched;
         }
@@ -196,7 +205,7 @@ internal sealed class WatchHub
         return now;
     }
 
-    /// <summary>Ends a watch without a word.</summary>
+    /// <summary>Ends a watch at its owner's request, and removes it.</summary>
     public void Remove(Watcher watcher)
     {
         lock (gate)
@@ -206,7 +215,7 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>A watch has ended, and its owner is told now.</summary>
+    /// <summary>Removes a watch that has ended, at the moment when its owner is told so.</summary>
     public void Forget(Watcher watcher)
     {
         lock (gate)
@@ -216,8 +225,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// What a watcher lacks that is behind. Null: it has ended, or lacks nothing more, and from now on is handed every
-    /// revision.
+    /// Returns the revisions that a watcher must read to catch up. Returns null if it has ended, or if it has caught
+    /// up, and then it is live from now on.
     /// </summary>
     public WatchGap? GapOf(Watcher watcher)
     {
@@ -240,7 +249,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// The reader of a watcher that is behind has everything up to a revision. Returns the newest revision.
+    /// Notes that the reader of a watcher that is behind has read everything up to a revision. Returns the store's
+    /// newest revision.
     /// </summary>
     public long Advance(Watcher watcher, long upTo)
     {
@@ -251,7 +261,9 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>Hands out up to so many revisions. False: nothing is left. Any thread.</summary>
+    /// <summary>
+    /// Hands out up to <paramref name="budget"/> revisions. Returns false if none is left. Any thread may call it.
+    /// </summary>
     public bool Dispatch(int budget)
     {
         for (int i = 0; i < budget; i++)
@@ -271,7 +283,7 @@ internal sealed class WatchHub
                 }
                 else
                 {
-                    // The dispatcher was too late, or the revision is too large to be kept. The live watchers fall
+                    // The dispatcher is too late, or the revision was too large to be kept. So all live watchers fall
                     // behind, and each fetches what concerns it.
                     List<Watcher> told = [];
                     live.FallBehind(dispatched + 1, told);
@@ -288,8 +300,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Marks progress for those who want it and have been quiet for so long. <paramref name="now"/>: ms of any clock
-    /// that does not go back.
+    /// Sends a progress mark to each watcher that wants them and has been quiet for its interval.
+    /// <paramref name="now"/> is in milliseconds of a monotonic clock.
     /// </summary>
     public void MarkProgress(long now, Func<Watcher, long> interval)
     {
@@ -315,8 +327,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// The revision through which all of these have been handed everything that they wanted; 0: one of them is behind,
-    /// or waits for a later revision.
+    /// Returns the revision through which all these watchers have been handed everything. Returns 0 if one of them is
+    /// behind, or waits for a later revision.
     /// </summary>
     public long Common(IEnumerable<Watcher> watchers)
     {
@@ -341,8 +353,8 @@ internal sealed class WatchHub
             throw Refusals.Closed();
         }
 
-        // A state is condemned first, and its watches are ended under this lock afterwards (S5). A watch that came later
-        // would never be ended.
+        // A state is condemned first, and its watches are ended under this lock afterwards (rule S5). Without this
+        // check, a watch that came later would never be ended.
         if (state.IsCondemned)
         {
             throw NodeErrors.Condemned();
@@ -363,14 +375,15 @@ internal sealed class WatchHub
             throw WatchEnds.TooMany(Limit);
         }
 
-        // Its owner removed it, or was disposed of, before it came here. So the owner would not remove it again.
+        // The owner has removed the watcher, or was disposed of, before it got here. So the owner would never remove it
+        // again.
         if (watcher.End is { } end)
         {
             throw end;
         }
     }
 
-    /// <summary>Each gets an exception of its own.</summary>
+    /// <summary>Ends all watchers, each with its own exception object.</summary>
     private void EndEach(Func<LoomException> why)
     {
         foreach (Watcher watcher in all)

@@ -2,36 +2,40 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Watch;
 
-/// <summary>Who takes what a watcher delivers. One thread at a time takes from all watchers of one owner.</summary>
+/// <summary>
+/// The consumer of a set of watchers. Only one thread at a time reads from the watchers of one owner.
+/// </summary>
 internal interface IWatcherOwner
 {
-    /// <summary>The watcher has something to take, or has ended. Any thread; must only signal.</summary>
+    /// <summary>
+    /// Is called when a watcher has something to read, or has ended. It runs on any thread, and must only signal.
+    /// </summary>
     void Ready(Watcher watcher);
 
     /// <summary>
-    /// The hub, in the order of revisions: room for one that is not taken yet. Returns the bytes that it counts for;
-    /// negative: there is no room.
+    /// Reserves room in the owner's buffer for a revision that is about to be queued. The hub calls it in the order of
+    /// revisions.
     /// </summary>
+    /// <returns>The bytes that were reserved, or a negative number if there is no room.</returns>
     long TryHold(PublishedRevision revision);
 
-    /// <summary>Gives room back.</summary>
+    /// <summary>Releases bytes that <see cref="TryHold"/> has reserved.</summary>
     void Release(long bytes);
 }
 
-/// <summary>
-/// One watch. While it is <em>live</em>, the hub puts each revision that concerns it into its queue. While it is
-/// <em>behind</em>, its reader fetches what is missing, from the recent revisions or from the history. Once it stands
-/// where the hub stands, it is live again. A live watch whose queue is full falls behind: the hub does not wait for it.
-/// Invariant: what was taken, what is queued and what is missing follow each other without gap or overlap. What is
-/// missing begins at <see cref="Next"/>.
-/// </summary>
+/// <summary>One watch, with its queue of revisions.</summary>
 /// <remarks>
-/// This object's own lock guards the queue. The hub's lock guards everything that decides between live and behind, and
-/// is taken first. An idle watch costs about 250 bytes, its place in the hub's index included.
+/// <para>While a watcher is <em>live</em>, the hub puts each revision that concerns it into its queue. If the queue is
+/// full, the hub does not wait, and the watcher falls <em>behind</em>. Its reader then fetches what is missing, from
+/// the recent revisions or from the history. Once it has caught up with the hub, it is live again.</para>
+/// <para>Invariant: what was taken, what is queued and what is missing follow each other without gap or overlap. What
+/// is missing starts at <see cref="Next"/>.</para>
+/// <para>This object's own lock guards the queue. The hub's lock guards all that decides between live and behind, and
+/// is taken first. An idle watch costs about 250 bytes, including its node in the hub's index.</para>
 /// </remarks>
 internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
 {
-    // What one batch holds at most, unless one revision is more.
+    // One batch holds at most this many events and bytes, unless a single revision is larger.
     public const int MaxTaken = 256;
     public const long MaxTakenBytes = 1 << 20;
 
@@ -46,36 +50,49 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
 
     public KeyRange Range => query.Range;
 
-    /// <summary>The owner's name for it.</summary>
+    /// <summary>The id by which the owner knows this watcher.</summary>
     public long Id { get; init; }
 
-    /// <summary>The hub's: its node in the index while it is live.</summary>
+    /// <summary>
+    /// The watcher's node in the index of live watchers, or null if it is not live. The hub's lock guards it.
+    /// </summary>
     public WatcherIndex.Node? Place { get; set; }
 
     public int PlaceInNode { get; set; }
 
-    /// <summary>The hub's: its place among all; null: it is not there any more.</summary>
+    /// <summary>
+    /// The watcher's node in the hub's list of all watchers, or null once it has been removed. The hub's lock guards
+    /// it.
+    /// </summary>
     public LinkedListNode<Watcher>? PlaceInAll { get; set; }
 
     public bool IsLive => Place is not null;
 
     /// <summary>
-    /// The hub's: of one that is behind, the first revision that it lacks; of a live one, the first that it wants.
+    /// The first revision that the watcher lacks while it is behind, or the first that it wants while it is live. The
+    /// hub's lock guards it.
     /// </summary>
     public long Next { get; set; }
 
     /// <summary>
-    /// The hub's: it is behind because it began in the past or was too slow, and not because the hub handed out late.
+    /// True if the watcher is behind because it started in the past or was too slow, and not because the hub was late.
+    /// The hub sets it.
     /// </summary>
     public bool ReadsHistory { get; set; }
 
-    /// <summary>The hub's, within one revision: what concerns this watcher.</summary>
+    /// <summary>
+    /// The events for this watcher that the hub has collected from the revision that it is handing out, or null between
+    /// revisions.
+    /// </summary>
     public List<PublishedEvent>? Gathered { get; set; }
 
-    /// <summary>The hub's: when it was last known to have delivered something, in ms of the hub's clock.</summary>
+    /// <summary>
+    /// The time since which the watcher has got nothing, in milliseconds of the hub's clock. An event resets it to 0,
+    /// and the hub's next check for progress sets it again.
+    /// </summary>
     public long QuietSince { get; set; }
 
-    /// <summary>Why it ended, or null.</summary>
+    /// <summary>The reason why the watch has ended, or null if it has not.</summary>
     public LoomException? End
     {
         get
@@ -90,7 +107,9 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     public bool Wants(ReadOnlySpan<byte> record) =>
         RecordCodec.IsTombstone(record) ? query.IncludeDeletes : query.IncludePuts;
 
-    /// <summary>The hub: queues a revision. False: there is no room, and it has fallen behind.</summary>
+    /// <summary>
+    /// Queues a revision for the hub. Returns false if there is no room, and the watcher has then fallen behind.
+    /// </summary>
     public bool TryPush(PublishedRevision revision, int maxQueued)
     {
         bool signals;
@@ -118,8 +137,7 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     }
 
     /// <summary>
-    /// The hub: it lacks something, and will not be handed anything until it has fetched that; or it lacks nothing
-    /// more.
+    /// Sets whether the watcher is behind. If it is, the hub hands it nothing until its reader has caught up.
     /// </summary>
     public void Lag(bool lacks)
     {
@@ -130,7 +148,8 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     }
 
     /// <summary>
-    /// The hub: nothing else happened up to a revision, unless something is queued. True: its owner is told.
+    /// Records a progress mark at a revision, and signals the owner. Returns false, and does nothing, if events are
+    /// still queued or the watch has ended.
     /// </summary>
     public bool TryMark(long revision)
     {
@@ -148,7 +167,7 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         return true;
     }
 
-    /// <summary>Ends it. What is queued is dropped.</summary>
+    /// <summary>Ends the watch with a reason, and drops what is queued.</summary>
     public void EndWith(LoomException why)
     {
         lock (gate)
@@ -160,7 +179,7 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         Signal();
     }
 
-    /// <summary>Tells the owner, unless it knows.</summary>
+    /// <summary>Tells the owner that this watcher needs to be read, unless it has been told already.</summary>
     public void Signal()
     {
         lock (gate)
@@ -177,10 +196,13 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     }
 
     /// <summary>
-    /// The reader: adds what is queued to <paramref name="events"/>, up to <see cref="MaxTaken"/> events and whole
-    /// revisions. Returns the last revision of them, or that of a mark of progress; 0:
-    /// neither. <paramref name="rests"/>: there is nothing more, and the next push tells the owner.
+    /// Moves queued events into a list, up to <see cref="MaxTaken"/>. It never splits a revision, so that a client sees
+    /// a transaction whole. Only the reader's thread calls it.
     /// </summary>
+    /// <param name="events">Receives the events.</param>
+    /// <param name="rests">True if there is nothing more. The reader may then sleep, because the next event signals the
+    /// owner.</param>
+    /// <returns>The last revision of the events, or that of a progress mark, or 0 if there is neither.</returns>
     public long Take(List<PublishedEvent> events, out bool rests)
     {
         lock (gate)
@@ -206,7 +228,7 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         }
     }
 
-    /// <summary>The revision at the head of the queue; long.MaxValue: it is empty.</summary>
+    /// <summary>The first revision in the queue, or long.MaxValue if the queue is empty.</summary>
     public long Head
     {
         get

@@ -2,11 +2,12 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Watch;
 
-/// <summary>
-/// Which watchers a key concerns: a treap of the distinct ranges in order of their beginnings, each node with the
-/// greatest end below it. A key costs O(log ranges + ranges that hold it), however many watchers there are; all
-/// watchers of one range share a node. Not safe for several threads.
-/// </summary>
+/// <summary>Finds the watchers whose ranges contain a key. It is not thread-safe.</summary>
+/// <remarks>
+/// It is an interval tree: a treap of the distinct ranges in the order of their starts, in which each node knows the
+/// greatest end below it. All watchers of one range share a node. So a look-up costs O(log ranges + ranges that contain
+/// the key), however many watchers there are.
+/// </remarks>
 internal sealed class WatcherIndex
 {
     private Node? root;
@@ -21,7 +22,7 @@ internal sealed class WatcherIndex
         Count++;
     }
 
-    /// <summary>It is there.</summary>
+    /// <summary>Removes a watcher, which must be in the index.</summary>
     public void Remove(Watcher watcher)
     {
         Node node = watcher.Place!;
@@ -75,7 +76,7 @@ internal sealed class WatcherIndex
     {
         if (node is null)
         {
-            // Mixed counters: as good as random for the shape of the tree, and the same in every run.
+            // A hashed counter is as good as a random priority for the shape of the tree, and is the same in every run.
             Node added = new(start, end, Mix(++made));
             Join(added, watcher);
             return added;
@@ -165,7 +166,7 @@ internal sealed class WatcherIndex
         return order != 0 ? order : CompareEnds(end, node.End);
     }
 
-    /// <summary>Null: no upper bound.</summary>
+    /// <summary>Compares the ends of two ranges, where null means no upper bound.</summary>
     private static int CompareEnds(ReadOnlyMemory<byte>? left, ReadOnlyMemory<byte>? right) =>
         (left, right) switch
         {
@@ -185,7 +186,7 @@ internal sealed class WatcherIndex
             return (range.Start, range.IsOpenEnded() ? default(ReadOnlyMemory<byte>?) : range.End);
         }
 
-        // The smallest key behind it is itself and a zero byte.
+        // The smallest key after a key is that key with a zero byte appended.
         byte[] end = new byte[range.Start.Length + 1];
         range.Start.CopyTo(end);
         return (end.AsMemory(0, range.Start.Length), end);

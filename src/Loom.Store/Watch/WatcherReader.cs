@@ -4,18 +4,20 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Watch;
 
 /// <summary>
-/// Reads for a watcher what is queued for it, or what it lacks while it is behind. On the thread of the watcher's
-/// reader.
+/// Reads the next events of a watcher: from its queue, or from the recent revisions and the history while it is behind.
+/// It runs on the thread of the watcher's reader.
 /// </summary>
 internal sealed class WatcherReader(WatchHub hub)
 {
     private const int RecentPage = 256;
 
     /// <summary>
-    /// A step of the reader of a watcher: what is queued; or why it has ended; or a part of what it lacks, if it is
-    /// behind, and perhaps nothing of that is its own; or nothing, and it rests.
-    /// Bounded, on the reader's thread: it may read from a disk. One thread at a time for each watcher.
+    /// Does one bounded step for a watcher, which may read from a disk. Only one thread at a time may call it for each
+    /// watcher.
     /// </summary>
+    /// <returns>The queued events, or the reason why the watch has ended. For a watcher that is behind, it is a part of
+    /// what is missing, which may have no event in its range. If there is nothing to do, the result says that the
+    /// watcher is idle.</returns>
     public WatchRead Read(Watcher watcher)
     {
         List<PublishedEvent> found = [];
@@ -46,7 +48,7 @@ internal sealed class WatcherReader(WatchHub hub)
         }
         catch (LoomException exception)
         {
-            // What was taken is lost with it, so nothing may follow.
+            // The events that were taken are lost with this error, so the watch must deliver nothing more.
             watcher.EndWith(exception);
             return Ended(watcher, exception);
         }
@@ -74,8 +76,8 @@ internal sealed class WatcherReader(WatchHub hub)
     }
 
     /// <summary>
-    /// The queue is empty, and the watcher is behind: it gets a part of what it lacks, and stands behind that then; or
-    /// it lacks nothing more, and is live.
+    /// Lets a watcher that is behind, and whose queue is empty, catch up by one step. If nothing is missing any more,
+    /// the watcher becomes live.
     /// </summary>
     private CaughtUp Catch(Watcher watcher, List<PublishedEvent> found)
     {
@@ -100,7 +102,7 @@ internal sealed class WatcherReader(WatchHub hub)
     }
 
     /// <summary>
-    /// The event as this watcher wants it. The previous pair is read only if the watcher asks for it.
+    /// Returns the event as this watcher wants it. The previous pair is read only if the watcher asks for it.
     /// </summary>
     private WatchEvent Shape(Watcher watcher, PublishedEvent change)
     {
@@ -116,8 +118,8 @@ internal sealed class WatcherReader(WatchHub hub)
 
         WatchEvent shaped = change.Plain with { Previous = WatchHistory.Previous(() => hub.State, change) };
 
-        // Kept with the event, it is counted nowhere: so only what at most doubles that. A larger one is read again for
-        // each watch.
+        // A previous pair that is cached with the event counts in no limit, so cache it only if it at most doubles the
+        // event's size. A larger one is read again for each watch.
         if (shaped.Previous is not { } previous || previous.Key.Length + previous.Value.Length <= change.Bytes)
         {
             change.WithPrevious = shaped;
@@ -143,7 +145,8 @@ internal sealed class WatcherReader(WatchHub hub)
         {
             found.Clear();
 
-            // A state that was replaced is closed: the next step reads in the new one.
+            // If the state was replaced, the error only means that the old one is closed, and the next step reads the
+            // new one.
             if (hub.State == gap.State)
             {
                 watcher.EndWith(exception);
@@ -154,8 +157,8 @@ internal sealed class WatcherReader(WatchHub hub)
     }
 
     /// <summary>
-    /// What a watcher wants of some revisions, as much as one batch may hold. Returns the revision through which that
-    /// is complete.
+    /// Adds a watcher's events from some recent revisions, as many as one batch may hold. Returns the revision through
+    /// which they are complete.
     /// </summary>
     private static long Select(Watcher watcher, ReadOnlySpan<KeptRevision> revisions, List<PublishedEvent> found)
     {
@@ -185,8 +188,9 @@ internal sealed class WatcherReader(WatchHub hub)
     private readonly record struct CaughtUp(long Revision, long Current, bool IsHistory);
 }
 
-/// <summary>What a step of a reader gave.</summary>
-/// <param name="Batch">Something to deliver, or null.</param>
-/// <param name="End">The watch has ended, or null.</param>
-/// <param name="Rests">Its owner is told when there is more; false: go on.</param>
+/// <summary>The result of one step of a watcher's reader.</summary>
+/// <param name="Batch">The events or the progress mark to deliver, or null.</param>
+/// <param name="End">The reason why the watch has ended, or null.</param>
+/// <param name="Rests">True if the watcher is idle, and its owner will be signalled when there is more. If false, read
+/// again.</param>
 internal readonly record struct WatchRead(WatchBatch? Batch, LoomException? End, bool Rests);

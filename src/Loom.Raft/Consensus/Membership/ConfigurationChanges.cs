@@ -3,11 +3,12 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus.Membership;
 
-/// <summary>
-/// Changes the configuration on the leader (E4): one change at a time, through a joint configuration where the voters
-/// change (<see cref="JointConsensus"/>), which the leader leaves by itself. A leader that would not vote any more then
-/// hands over instead (<see cref="Succession"/>).
-/// </summary>
+/// <summary>Appends changes of the configuration on the leader, one at a time (rule E4).</summary>
+/// <remarks>
+/// A change of the voters goes through a joint configuration (<see cref="JointConsensus"/>), which the leader leaves by
+/// itself once it is committed. A leader that would lose its vote by that step transfers leadership instead
+/// (<see cref="Succession"/>).
+/// </remarks>
 internal sealed class ConfigurationChanges(
     CoreState state,
     LeaderLog log,
@@ -19,17 +20,21 @@ internal sealed class ConfigurationChanges(
     private readonly Succession succession = new(state, replicator, transfer);
 
     /// <summary>
-    /// One change at a time, after an entry of this term has committed: before that a former leader's change, which
-    /// this log does not hold, may still be under way.
+    /// True if the leader may append a configuration now: the last one is committed, and no transfer is under way. An
+    /// entry of this term must be committed too, because until then a former leader's change that this log lacks may
+    /// still be under way.
     /// </summary>
     private bool MayChange => state.Commit >= log.FirstOfTerm && IsLastCommitted && !transfer.IsActive;
 
     private bool IsLastCommitted => state.Configurations.Index <= state.Commit;
 
-    /// <summary>A new term.</summary>
+    /// <summary>Prepares for a new term in which this member leads.</summary>
     public void Begin() => succession.Begin();
 
-    /// <summary>Appends the configuration, or the joint one that leads to it. False: not now, or never.</summary>
+    /// <summary>
+    /// Appends the wanted configuration, or the joint one that leads to it. Returns false if no change may start now,
+    /// or this change is impossible.
+    /// </summary>
     public bool TryBegin(Configuration wanted)
     {
         if (!MayChange || JointConsensus.Towards(state.Quorum.Configuration, wanted) is not { } next)
@@ -41,7 +46,10 @@ internal sealed class ConfigurationChanges(
         return true;
     }
 
-    /// <summary>Leaves a joint configuration that is committed by its own rule. True: something was appended.</summary>
+    /// <summary>
+    /// Appends the final configuration once the joint one is committed by both its halves, and returns whether it has
+    /// appended anything.
+    /// </summary>
     public bool TryLeaveJoint()
     {
         Configuration current = state.Quorum.Configuration;

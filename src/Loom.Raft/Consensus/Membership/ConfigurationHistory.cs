@@ -4,9 +4,12 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Consensus.Membership;
 
 /// <summary>
-/// The configurations of the log, back to the one in force at its base, ascending by index. The last is in force from
-/// its append on, committed or not, and cutting the log brings back an earlier one (E4).
+/// Holds the configurations of the log, ascending by index, starting with the one in force at the log's base.
 /// </summary>
+/// <remarks>
+/// The last one is in force as soon as it is appended, committed or not. The earlier ones are kept because a new leader
+/// may cut it off the log, which brings the previous one back (rule E4).
+/// </remarks>
 internal sealed class ConfigurationHistory
 {
     private readonly List<ConfigurationAt> all;
@@ -24,13 +27,13 @@ internal sealed class ConfigurationHistory
 
     public IReadOnlyList<ConfigurationAt> All => all;
 
-    /// <summary>Index of the configuration in force.</summary>
+    /// <summary>The log index of the configuration in force.</summary>
     public long Index => all[^1].Index;
 
-    /// <summary>Arithmetic of the configuration in force.</summary>
+    /// <summary>The quorum rule of the configuration in force.</summary>
     public CommitQuorum Quorum { get; private set; }
 
-    /// <summary>The configuration in force at an index; null: it has left the log.</summary>
+    /// <summary>Returns the configuration that was in force at an index, or null if it has left the log.</summary>
     public Configuration? At(long index)
     {
         for (int i = all.Count - 1; i >= 0; i--)
@@ -55,7 +58,9 @@ internal sealed class ConfigurationHistory
         Quorum = new CommitQuorum(configuration);
     }
 
-    /// <summary>Entries up to here leave the log: what is kept begins with the configuration in force there.</summary>
+    /// <summary>
+    /// Forgets the configurations before the one in force at an index, because the entries up to there leave the log.
+    /// </summary>
     public void DropBelow(long index)
     {
         while (all.Count > 1 && all[1].Index <= index)
@@ -64,7 +69,7 @@ internal sealed class ConfigurationHistory
         }
     }
 
-    /// <summary>The log begins anew at a snapshot with this configuration in force (S3).</summary>
+    /// <summary>Replaces all configurations with that of a snapshot, at which the log starts anew (rule S3).</summary>
     public void Restart(ConfigurationAt configuration)
     {
         all.Clear();
@@ -72,7 +77,9 @@ internal sealed class ConfigurationHistory
         Quorum = new CommitQuorum(configuration.Configuration);
     }
 
-    /// <summary>The log is cut from this index on.</summary>
+    /// <summary>
+    /// Rolls back the configurations at this index and after it, because those entries are cut off the log.
+    /// </summary>
     public void CutFrom(long index)
     {
         if (all.Count > 1 && all[^1].Index >= index)

@@ -4,16 +4,21 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Consensus.Membership;
 
 /// <summary>
-/// How the voters change (E4, thesis 4.3). With the same voters a configuration is appended as it is. Otherwise the
-/// joint one comes first: two majorities, of the voters before and of those after, decide until it is committed; then
-/// the leader leaves it by itself. Directly, {a, b, c} to {d, b, c}, the old majority {a, b} and the new one {d, c}
-/// would decide without each other.
+/// Works out the configurations through which the voters can change safely (rule E4, and section 4.3 of the Raft
+/// thesis).
 /// </summary>
+/// <remarks>
+/// <para>Members learn of a change at different times. In a direct change from <c>a, b, c</c> to <c>d, b, c</c>, the
+/// old majority <c>a, b</c> and the new majority <c>d, c</c> could each decide without the other.</para>
+/// <para>So a <i>joint</i> configuration comes first, which needs a majority of the old voters and one of the new. Once
+/// it is committed, the leader appends the final one by itself. A change that keeps the voters and the placement goal
+/// needs no such step.</para>
+/// </remarks>
 internal static class JointConsensus
 {
     /// <summary>
-    /// What to append in order to come from one configuration to another, or null: this change is none that can be
-    /// made.
+    /// Returns the configuration to append in order to get from the current one to the wanted one, or null if that
+    /// change is not allowed.
     /// </summary>
     public static Configuration? Towards(Configuration current, Configuration wanted)
     {
@@ -25,7 +30,10 @@ internal static class JointConsensus
         return ConfigurationLimits.Exceeded(next) is null ? next : null;
     }
 
-    /// <summary>The configuration itself where the voters and the goal stay, else the joint one that leads to it.</summary>
+    /// <summary>
+    /// Returns the wanted configuration itself if the voters and the goal stay the same, or else the joint one that
+    /// leads to it.
+    /// </summary>
     public static Configuration Through(Configuration current, Configuration wanted) =>
         wanted.Voters.SequenceEqual(current.Voters) && !IsOtherGoal(current, wanted)
             ? wanted
@@ -35,23 +43,27 @@ internal static class JointConsensus
             };
 
     /// <summary>
-    /// The configuration that a joint one leads to: voters that leave are not among its members any more.
+    /// Returns the final configuration that a joint one leads to. The leaving voters have no part in it.
     /// </summary>
     public static Configuration Left(Configuration joint) => joint with { OutgoingVoters = [] };
 
     /// <summary>
-    /// With all of its members alive. A cluster without voters, or one whose goal its voters cannot meet, would never
-    /// decide anything again, not even to go back.
+    /// Returns whether this configuration could commit an entry if all its members were up. It could not without
+    /// voters, or if the goal is two datacenters and all voters are in one. The leader must refuse such a change,
+    /// because undoing it would also need a commit.
     /// </summary>
     public static bool CanCommit(Configuration configuration) => new CommitQuorum(configuration).IsReachedWithout([]);
 
-    /// <summary>E13: the goal changes only while the voters stay.</summary>
+    /// <summary>
+    /// Returns false if a change has both another placement goal and other voters, which is not allowed (rule E13).
+    /// </summary>
     private static bool MayHaveGoal(Configuration current, Configuration wanted) =>
         wanted.Goal == current.Goal || wanted.Voters.SequenceEqual(current.Voters);
 
     /// <summary>
-    /// Without a joint step, one datacenter could drop the goal alone. A survivor in the other one would not know, and
-    /// a recovery from it would report that no acknowledged write is lost.
+    /// Returns whether the placement goal changes, which needs a joint step too. Without one, a datacenter could drop
+    /// the goal alone. A survivor in the other datacenter would not know, and a recovery from it would wrongly report
+    /// that no acknowledged write is lost.
     /// </summary>
     private static bool IsOtherGoal(Configuration current, Configuration wanted) => wanted.Goal != current.Goal;
 }

@@ -1,28 +1,35 @@
 namespace Loom.Raft.Consensus.Membership;
 
 /// <summary>
-/// A leader that votes in the old half of a joint configuration alone does not leave it (E4). It hands over to a voter
-/// of the new half, and that one does.
+/// Transfers leadership when the leader is about to lose its vote. A leader that votes only in the old half of a joint
+/// configuration does not finish the change itself, but lets a voter of the new half do it (rule E4).
 /// </summary>
 internal sealed class Succession(CoreState state, Replicator replicator, LeadershipTransfer transfer)
 {
+    /// <summary>The voter to which the last transfer was tried, or None.</summary>
     private MemberId asked;
+
+    /// <summary>The earliest time for the next transfer.</summary>
     private long nextAt;
 
     /// <summary>
-    /// A new term. Where this member leads the same joint configuration again, the one that it asked was not elected.
-    /// Writes get their time, and another one is asked.
+    /// Prepares for a new term in which this member leads. If it had tried a transfer under this joint configuration,
+    /// that target was not elected. Writes then get some time before another voter is asked.
     /// </summary>
     public void Begin()
     {
-        asked = state.Quorum.Configuration.IsJoint ? asked : MemberId.None;
+        if (!state.Quorum.Configuration.IsJoint)
+        {
+            asked = MemberId.None;
+        }
+
         nextAt = asked.IsNone ? state.Now : state.Now + (2 * state.ElectionTimeout);
-        GreetRemoved();
+        NotifyRemoved();
     }
 
     /// <summary>
-    /// Asks a voter of the configuration that comes. Writes wait meanwhile, so after an attempt that failed they have as
-    /// much time as it took.
+    /// Starts a transfer to a voter of the next configuration, if one is due. Writes wait during a transfer, so after a
+    /// failed attempt they get as much time as the attempt took.
     /// </summary>
     public void HandOver(Configuration next)
     {
@@ -31,15 +38,16 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
             return;
         }
 
-        (asked, nextAt) = (successor.Id, state.Now + (2 * state.ElectionTimeout));
+        asked = successor.Id;
+        nextAt = state.Now + (2 * state.ElectionTimeout);
         transfer.Begin(successor.Id);
     }
 
     /// <summary>
-    /// A member without a vote is gone with the joint configuration already, so no leader sends it anything. But it may
-    /// have asked for this change, and must ask the new leader for the response. One heartbeat tells it who that is.
+    /// Sends one heartbeat to each non-voter that the joint configuration has removed. No leader sends it anything
+    /// else, but it may have asked for this change, and must learn which leader to ask for the result.
     /// </summary>
-    private void GreetRemoved()
+    private void NotifyRemoved()
     {
         if (
             !state.Quorum.Configuration.IsJoint
@@ -56,8 +64,8 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
     }
 
     /// <summary>
-    /// The one that holds most, of those that were heard lately. The one that was asked last comes last: it may hear too
-    /// few voters to be elected.
+    /// Returns the recently heard voter of the next configuration that has the most of the log, or null if there is
+    /// none. The target of the last attempt comes last, because it may hear too few voters to be elected.
     /// </summary>
     private Progress? Successor(Configuration next)
     {
@@ -68,7 +76,10 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
                 member.Id != state.Self
                 && state.Now - member.LastHeard <= state.ElectionTimeout
                 && next.Find(member.Id)?.Role == MemberRole.Voter;
-            best = fit && (best is null || Rank(member).CompareTo(Rank(best)) > 0) ? member : best;
+            if (fit && (best is null || Rank(member).CompareTo(Rank(best)) > 0))
+            {
+                best = member;
+            }
         }
 
         return best;

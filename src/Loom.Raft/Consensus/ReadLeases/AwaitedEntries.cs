@@ -1,24 +1,32 @@
 namespace Loom.Raft.Consensus.ReadLeases;
 
 /// <summary>
-/// The leader's list of the entries that must reach each holder of a read lease before they commit (G9). Where leases
-/// cover the whole state, those are all entries. Where they have a scope, those are the configurations, and the writes
-/// that may change the scope.
+/// The leader's list of the entries that must reach each holder of a read lease before they commit (rule G9).
 /// </summary>
+/// <remarks>
+/// If leases cover the whole state, all entries must, and no list is needed. If leases have a <i>scope</i>, such as
+/// some key prefixes, only configurations and the writes that may change that scope must.
+/// </remarks>
 internal sealed class AwaitedEntries(CoreState state)
 {
-    /// <summary>Ascending. Some holder lacks each of these entries, so none is committed, and P5 bounds their number.</summary>
+    /// <summary>
+    /// The indexes of the awaited entries that some holder still lacks, ascending. None of them is committed, so the
+    /// limit on uncommitted entries bounds the list (rule P5).
+    /// </summary>
     private readonly List<long> indexes = [];
 
-    /// <summary>The test of a command. It is null while no lease is out, and while leases cover the whole state.</summary>
+    /// <summary>
+    /// Tests whether a command may change the scope. It is null while no lease is granted, and while leases cover the
+    /// whole state.
+    /// </summary>
     private Predicate<Entry>? mayChangeScope;
 
-    /// <summary>Leases are out, and they cover only a part of the state.</summary>
+    /// <summary>True if leases are granted, and they cover only a part of the state.</summary>
     public bool HasScope => mayChangeScope is not null;
 
     /// <summary>
-    /// The first lease is granted. All leases keep this scope until the last one has ended, because no lease is granted
-    /// under a later configuration before that (G5).
+    /// Adopts the scope of the configuration in force, when the first lease is granted. That scope holds until the last
+    /// lease has ended, because no lease is granted under a later configuration before then (rule G5).
     /// </summary>
     public void Begin()
     {
@@ -26,14 +34,16 @@ internal sealed class AwaitedEntries(CoreState state)
         mayChangeScope = text.Length == 0 ? null : state.Options.LeaseScopeTest?.Invoke(text);
     }
 
-    /// <summary>No lease is out any more, so the leader need not look into entries.</summary>
+    /// <summary>Stops looking into entries, because the last lease has ended.</summary>
     public void End()
     {
         mayChangeScope = null;
         indexes.Clear();
     }
 
-    /// <summary>The leader has appended these entries, and has not sent them yet.</summary>
+    /// <summary>
+    /// Adds the awaited ones among newly appended entries to the list. Call it before the leader sends them.
+    /// </summary>
     public void Note(ReadOnlySpan<Entry> entries)
     {
         if (mayChangeScope is null)
@@ -50,7 +60,9 @@ internal sealed class AwaitedEntries(CoreState state)
         }
     }
 
-    /// <summary>Returns the last index that may commit while a holder has received the log only up to this index.</summary>
+    /// <summary>
+    /// Returns the last index that may commit while a holder has received the log only up to this index.
+    /// </summary>
     public long LimitFor(long received)
     {
         if (mayChangeScope is null)
@@ -65,7 +77,10 @@ internal sealed class AwaitedEntries(CoreState state)
     /// <summary>Forgets the entries up to this index, which each holder has received.</summary>
     public void ForgetUpTo(long index) => indexes.RemoveRange(0, CountUpTo(index));
 
-    /// <summary>The other kinds of entries open a session or do nothing, and no read sees either.</summary>
+    /// <summary>
+    /// Returns whether an entry must reach the holders. An entry that opens a session or does nothing need not, because
+    /// no read sees it.
+    /// </summary>
     private static bool IsAwaited(in Entry entry, Predicate<Entry> mayChangeScope) =>
         entry.Kind switch
         {

@@ -1,36 +1,51 @@
 namespace Loom.Raft.Consensus.ReadLeases;
 
 /// <summary>
-/// The read lease of a member that does not lead: it asks, renews, tells what it has received, and releases (G2, G3, G5).
-/// A request is named by the time of this member's clock, and the lease counts from that time. So a slow response only
-/// shortens it.
+/// Holds the read lease of a member that does not lead. It asks for the lease, renews it, tells the leader which
+/// entries have arrived, and releases it (rules G2, G3 and G5).
 /// </summary>
+/// <remarks>
+/// Each request carries the time of this member's clock, which also identifies the request. The lease counts from that
+/// time, and not from the arrival of the grant, so a delayed grant only shortens the lease.
+/// </remarks>
 internal sealed class FollowerLease(CoreState state)
 {
     private const long Never = long.MinValue;
 
+    /// <summary>The time of the newest request.</summary>
     private long askedAt = Never;
 
-    /// <summary>No grant of a request up to this one is used.</summary>
+    /// <summary>
+    /// The time of the newest request that has been released. A grant for it, or for an earlier request, is ignored.
+    /// </summary>
     private long releasedAt = Never;
 
+    /// <summary>The time at which the lease ends.</summary>
     private long until = Never;
 
-    /// <summary>The leader may have committed up to here without this member.</summary>
+    /// <summary>
+    /// The index up to which the leader may have committed without waiting for this member. Reads must wait for it.
+    /// </summary>
     private long from;
 
-    /// <summary>The leader may be waiting for this member's receipts.</summary>
+    /// <summary>
+    /// True if a request is not released yet, so the leader may be waiting for this member's receipts.
+    /// </summary>
     private bool IsAwaited => askedAt > releasedAt;
 
     private ulong Incarnation => state.Options.Incarnation;
 
-    /// <param name="received">Up to here this log equals that of the leader, flushed or not.</param>
+    /// <summary>Returns the current lease, which may have ended already.</summary>
+    /// <param name="received">The index up to which this log equals the leader's, whether flushed or not.</param>
     public HeldLease Held(long received)
     {
         return new HeldLease(until, Math.Max(from, received), from <= received);
     }
 
-    /// <summary>A new term. What this member has received says nothing about the leader that granted the lease.</summary>
+    /// <summary>
+    /// Ends the lease at a change of term. What this member receives from a new leader says nothing about the leader
+    /// that granted the lease.
+    /// </summary>
     public void Forget()
     {
         releasedAt = askedAt;
@@ -38,7 +53,10 @@ internal sealed class FollowerLease(CoreState state)
         until = Never;
     }
 
-    /// <summary>Asks for a lease or renews it, at most twice in a heartbeat interval. Releases one that is not wanted.</summary>
+    /// <summary>
+    /// Asks for a lease or renews it, at most twice in a heartbeat interval. It releases a lease that is no longer
+    /// wanted.
+    /// </summary>
     public void Renew(long received)
     {
         if (!state.WantsReadLease && IsAwaited)
@@ -63,7 +81,10 @@ internal sealed class FollowerLease(CoreState state)
         }
     }
 
-    /// <summary>The receipt does not wait for the flush. It raises no match, and a restart ends the lease anyway.</summary>
+    /// <summary>
+    /// Tells the leader up to which index this member has received the log, if the leader may be waiting for that. The
+    /// receipt need not wait for the flush, because it counts for no quorum, and a restart ends the lease anyway.
+    /// </summary>
     public void OnReceived(long received)
     {
         if (IsAwaited)

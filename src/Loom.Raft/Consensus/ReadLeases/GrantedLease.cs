@@ -7,21 +7,29 @@ internal sealed class GrantedLease(MemberId holder, ulong incarnation, long rece
 
     public ulong Incarnation { get; } = incarnation;
 
-    /// <summary>The holder's reads wait for the entries up to here. So the leader may commit that far (G3).</summary>
+    /// <summary>
+    /// The index up to which the holder's reads wait for entries. So the leader may commit that far (rule G3).
+    /// </summary>
     public long Received { get; set; } = received;
 
-    /// <summary>The newest request that was granted, as the time of the holder's clock.</summary>
+    /// <summary>The time of the newest granted request, by the holder's clock.</summary>
     public long AskedAt { get; set; } = long.MinValue;
 
-    /// <summary>From this time of the leader's clock on, the holder surely reads no more.</summary>
+    /// <summary>The time by the leader's clock from which the holder surely no longer reads by this lease.</summary>
     public long EndsAt { get; set; } = long.MinValue;
 
-    /// <summary>The leader waits for the release, and takes no more receipts (G5).</summary>
+    /// <summary>
+    /// True if the leader has asked the holder to release the lease. It then ignores the holder's receipts (rule G5).
+    /// </summary>
     public bool IsRecalled { get; set; }
 
-    /// <summary>The holder was slow, and that is why the lease is recalled (G6). No decision reads this.</summary>
+    /// <summary>
+    /// True if the lease was recalled because its holder was slow (rule G6). No decision depends on it.
+    /// </summary>
     public bool IsSlow { get; set; }
 
-    /// <summary>The holder is slow if it has not received this index at this time (G6).</summary>
+    /// <summary>
+    /// An index, and the time by which the holder must have received it in order not to count as slow (rule G6).
+    /// </summary>
     public (long Index, long At) Due { get; set; }
 }

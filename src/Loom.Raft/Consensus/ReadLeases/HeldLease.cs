@@ -1,7 +1,10 @@
 namespace Loom.Raft.Consensus.ReadLeases;
 
-/// <summary>What a member may read by its lease (G4).</summary>
-/// <param name="Until">The time of its own clock at which the lease ends.</param>
-/// <param name="Index">While the lease lasts, no later entry is committed.</param>
-/// <param name="IsInLog">This member's log has the leader's entries up to that index.</param>
+/// <summary>
+/// A read lease as its holder knows it: until when it may serve reads, and which entry they must wait for (rule G4).
+/// </summary>
+/// <param name="Until">The time at which the lease ends, by the holder's own clock.</param>
+/// <param name="Index">The index that a read may have to wait for. While the lease lasts, no later entry that could
+/// change the read is committed.</param>
+/// <param name="IsInLog">True if this member's log has the leader's entries up to that index.</param>
 internal readonly record struct HeldLease(long Until, long Index, bool IsInLog);

@@ -1,19 +1,31 @@
 namespace Loom.Raft.Consensus.ReadLeases;
 
-/// <summary>
-/// The read leases that this leader has granted (G2 to G6), at most one for each member. A holder serves linearizable
-/// reads without the network. In return no entry that may change such a read commits before each holder has received it.
-/// </summary>
+/// <summary>Grants read leases on the leader, and holds commits back for their holders (rules G2 to G6).</summary>
+/// <remarks>
+/// <para>The holder of a lease serves linearizable reads without the network. In return, an entry that may change such
+/// a read does not commit until each holder has received it, or that holder's lease has ended.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>A member has at most one lease.</item>
+/// <item>No lease outlasts the voters' promise to elect no other leader (<see cref="LeaderPromises"/>), because a new
+/// leader would not wait for the holder.</item>
+/// <item>All leases end before a transfer of leadership starts an election, and before another configuration
+/// commits.</item>
+/// </list>
+/// </remarks>
 internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises, AwaitedEntries awaited)
 {
     private readonly List<GrantedLease> granted = [];
 
     public IReadOnlyList<GrantedLease> Granted => granted;
 
-    /// <summary>A transfer of leadership is under way, or has sent its order in this term (G5).</summary>
+    /// <summary>
+    /// True if no lease may be granted, because a transfer of leadership is under way or has sent its
+    /// <see cref="TimeoutNow"/> in this term (rule G5).
+    /// </summary>
     public bool AreSuspended { get; set; }
 
-    /// <summary>This leader may commit up to here (G3, G9).</summary>
+    /// <summary>The highest index that the holders of leases let this leader commit (rules G3 and G9).</summary>
     public long CommitLimit
     {
         get
@@ -23,7 +35,9 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         }
     }
 
-    /// <summary>When <see cref="Expire"/> is due.</summary>
+    /// <summary>
+    /// The time at which <see cref="Expire"/> must be called at the latest, or long.MaxValue if no lease is granted.
+    /// </summary>
     public long NextDeadline
     {
         get
@@ -38,10 +52,16 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         }
     }
 
-    /// <summary>The time of this leader's clock until which any lease may be used, its own too. It may have passed.</summary>
+    /// <summary>
+    /// The time by this leader's clock until which a lease may be used, including the leader's own. It may lie in the
+    /// past.
+    /// </summary>
     public long UsableUntil => MayGrant ? promises.Until : long.MinValue;
 
-    /// <summary>The configuration has read leases, and this leader knows all that is committed.</summary>
+    /// <summary>
+    /// True if the configuration has read leases, is committed and is not joint, and this leader has committed an entry
+    /// of its own term.
+    /// </summary>
     public bool AreOn =>
         state.ReadLeaseDuration > 0
         && state.Commit >= Math.Max(log.FirstOfTerm, state.Configurations.Index)
@@ -49,7 +69,9 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
 
     private bool MayGrant => AreOn && !AreSuspended;
 
-    /// <summary>What each holder has received. Without a holder it is long.MaxValue.</summary>
+    /// <summary>
+    /// The index up to which every holder has received the log, or long.MaxValue if there is no holder.
+    /// </summary>
     private long ReceivedByAll
     {
         get
@@ -68,15 +90,18 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     public long LimitOf(GrantedLease lease) => awaited.LimitFor(lease.Received);
 
     /// <summary>
-    /// Whether a far member may commit up to this index by its own count (E9). It cannot see the receipts of the holders,
-    /// so it may do that only where no holder is awaited.
+    /// Returns whether a far member may commit up to this index by its own count (rule E9). That member cannot see the
+    /// holders' receipts, so it may do so only for entries that wait for no holder.
     /// </summary>
     public bool AllowCounting(long index)
     {
         return granted.Count == 0 || (awaited.HasScope && index <= CommitLimit);
     }
 
-    /// <summary>A new term. This leader was elected, so each lease of a former term has ended (G1).</summary>
+    /// <summary>
+    /// Forgets all leases at the start of a term. The voters could elect this leader only after their promises had
+    /// ended, so each lease of a former term has ended too (rule G1).
+    /// </summary>
     public void Begin()
     {
         granted.Clear();
@@ -85,7 +110,10 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         promises.Forget();
     }
 
-    /// <summary>A request that is not granted gets no response. The member asks again at the next heartbeat.</summary>
+    /// <summary>
+    /// Grants or renews a member's lease if that is safe now. Otherwise it sends no response, and the member asks again
+    /// at the next heartbeat.
+    /// </summary>
     public void OnRequest(ReadLeaseRequest request, Progress member)
     {
         if (state.Inputs.DoubtedClocks.Contains(request.From))
@@ -111,7 +139,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
                 awaited.Begin();
             }
 
-            // What this log holds may commit without the holder. So its reads wait for all of that.
+            // The entries so far may commit without the new holder, so its reads must wait for all of them.
             lease = new GrantedLease(request.From, request.Incarnation, state.Log.LastIndex);
             granted.Add(lease);
         }
@@ -145,7 +173,9 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         ForgetReceived();
     }
 
-    /// <summary>Ends a lease that its holder has given up. The holder may have left the configuration by now (rule G5).</summary>
+    /// <summary>
+    /// Ends a lease that its holder has given up. The holder may have left the configuration by now (rule G5).
+    /// </summary>
     public void OnRelease(ReadLeaseRelease release)
     {
         if (Find(release.From) is not { } lease || !IsOwn(lease, release))
@@ -162,8 +192,8 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     }
 
     /// <summary>
-    /// A configuration was appended. The promises of the former voters do not bind the new ones. So it commits only
-    /// after each lease has ended (G5).
+    /// Recalls all leases, because a configuration was appended. The promises of the former voters do not bind the new
+    /// ones, so that configuration may commit only after each lease has ended (rule G5).
     /// </summary>
     public void OnConfiguration()
     {
@@ -171,10 +201,10 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         RecallAll();
     }
 
-    /// <summary>Asks each holder to release its lease (G5).</summary>
+    /// <summary>Asks each holder to release its lease (rule G5).</summary>
     public void RecallAll() => granted.ForEach(Recall);
 
-    /// <summary>True: a lease has ended by time.</summary>
+    /// <summary>Removes the leases whose time is over, and returns whether there was any.</summary>
     public bool Expire()
     {
         if (granted.Count == 0 || granted.RemoveAll(lease => state.Now >= lease.EndsAt) == 0)
@@ -186,7 +216,10 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         return true;
     }
 
-    /// <summary>At each heartbeat: repeats the recalls, and recalls the lease of a slow holder (G6) or a doubted clock (G8).</summary>
+    /// <summary>
+    /// Recalls the lease of a holder that is slow (rule G6) or whose clock is in doubt (rule G8), and repeats earlier
+    /// recalls. Call it at each heartbeat.
+    /// </summary>
     public void Check(Replicator replicator)
     {
         foreach (GrantedLease lease in granted)
@@ -210,16 +243,21 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         }
     }
 
+    /// <summary>
+    /// Returns whether a member may get a new lease. It must be well and caught up, and not in the backoff of a slow
+    /// holder (rule G6).
+    /// </summary>
     private bool MayHold(Progress member) =>
         member is { Replicating: true, IsMissing: false }
         && member.Next > state.Commit
         && member.LeaseBackoff.HasEnded(state.Now);
 
-    /// <summary>
-    /// A holder reads by the scope of the newest configuration in its own log, and that must not be wider than the one
-    /// for which this leader waits (G9). So its request must show that it has this leader's configuration. It must also
-    /// have an entry of this term, because otherwise its log may end with a configuration of a former leader.
-    /// </summary>
+    /// <summary>Returns whether a request shows that its sender uses the same scope as this leader (rule G9).</summary>
+    /// <remarks>
+    /// A holder reads by the scope of the newest configuration in its own log, which must not be wider than the scope
+    /// for which this leader waits. So it must have this leader's configuration. It must also have an entry of this
+    /// term, because otherwise its log may end with a configuration of a former leader.
+    /// </remarks>
     private bool KnowsScope(ReadLeaseRequest request) =>
         state.Quorum.Configuration.ReadLeaseScope.Length == 0
         || request.Received >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
@@ -238,7 +276,10 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
 
     private static bool IsOwn(GrantedLease lease, ReadMessage message) => lease.Incarnation == message.Incarnation;
 
-    /// <summary>A release that was held up says nothing about a later grant.</summary>
+    /// <summary>
+    /// Returns whether a release includes the newest granted request. A delayed release must not end a lease that was
+    /// granted after it.
+    /// </summary>
     private static bool Covers(ReadLeaseRelease release, GrantedLease lease) => release.AskedAt >= lease.AskedAt;
 
     private void Recall(GrantedLease lease)

@@ -4,49 +4,70 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Consensus.ReadLeases;
 
 /// <summary>
-/// G1 on the leader: asks the voters for their promise to elect no other leader, and knows until when a CommitQuorum has
-/// promised. It asks only while a member wants a read lease, because a promise delays the next election.
+/// Collects the voters' promises to elect no other leader for a while, and knows until when a quorum is bound by them.
+/// A read lease is safe only until then (rule G1).
 /// </summary>
+/// <remarks>
+/// Heartbeats ask for the promises, and their responses give them. The leader asks only while a member wants a read
+/// lease, because a promise delays the next election.
+/// </remarks>
 internal sealed class LeaderPromises(CoreState state, LeaderLog log, ConfirmationRounds rounds)
 {
     private const long Never = long.MinValue;
 
-    /// <summary>The configuration to whose positions <see cref="ends"/> belongs.</summary>
+    /// <summary>
+    /// The configuration to whose positions <see cref="ends"/> belongs, or null if no promise was asked for under the
+    /// current one.
+    /// </summary>
     private CommitQuorum? quorum;
 
-    /// <summary>For each member: the time of this leader's clock until which a lease may rest on its promise.</summary>
+    /// <summary>For each member, the time by this leader's clock until which a lease may rest on its promise.</summary>
     private long[] ends = [];
 
+    /// <summary>
+    /// The first round that asked for promises in this term and configuration. Responses to earlier rounds do not
+    /// count.
+    /// </summary>
     private long firstRound;
+
     private long askUntil = Never;
     private long needed = long.MaxValue;
 
-    /// <summary>No other leader is elected while any rated clock measures the time from now until this one.</summary>
+    /// <summary>
+    /// The time by this leader's clock before which no other leader can be elected. It has a margin, so a holder may
+    /// measure the time until then on any clock that is within its rated error.
+    /// </summary>
     public long Until { get; private set; } = Never;
 
-    /// <summary>How long the next promises last, ns. A member that restarts knows only the configuration's bound.</summary>
+    /// <summary>
+    /// The duration of the next promises, in ns. It never exceeds the bound in the configuration, because a member that
+    /// restarts knows only that bound.
+    /// </summary>
     public long Duration => Math.Min(needed, state.ReadLeaseDuration);
 
-    /// <summary>A member has asked for a read lease lately.</summary>
+    /// <summary>True if a member has asked for a read lease within the last lease duration.</summary>
     public bool AreWanted => state.Now < askUntil;
 
-    /// <summary>A new term, or another configuration: the promises so far no longer count.</summary>
+    /// <summary>Stops counting the promises so far, because the term or the configuration has changed.</summary>
     public void Forget()
     {
         quorum = null;
         Until = Never;
     }
 
+    /// <summary>Notes that a member wants a read lease, so that the next heartbeats ask for promises.</summary>
     public void Want() => askUntil = state.Now + state.ReadLeaseDuration;
 
-    /// <summary>
-    /// At each heartbeat. A promise delays a failover, so it is as short as lets the leases run without a gap (G1). A lease
-    /// must outlast the wait for a late heartbeat. It also loses two round trips, or one heartbeat, on its way.
-    /// </summary>
+    /// <summary>Chooses the duration of the next promises from the members' links. Call it at each heartbeat.</summary>
+    /// <remarks>
+    /// A promise delays a failover, so it is just long enough for leases to follow each other without a gap (rule G1).
+    /// A lease must outlast the wait for a late heartbeat, and it also loses two round trips, or one heartbeat, on its
+    /// way.
+    /// </remarks>
     public void Measure(ReadOnlySpan<Progress> members, LeaderLeases leases)
     {
         long interval = state.Options.HeartbeatNanoseconds;
-        long longest = 2 * interval;
+        long maxWait = 2 * interval;
         for (int i = 0; i < members.Length; i++)
         {
             Progress member = members[i];
@@ -54,15 +75,15 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
             if (matters && member.Id != state.Self && !member.IsMissing)
             {
                 long timeout = Math.Min(member.Report?.SuspicionTimeout ?? long.MaxValue, state.ReadLeaseDuration);
-                longest = Math.Max(longest, timeout + Math.Max(interval, 2 * member.CurrentRoundTripNanoseconds));
+                maxWait = Math.Max(maxWait, timeout + Math.Max(interval, 2 * member.CurrentRoundTripNanoseconds));
             }
         }
 
         long floor = ClusterSettings.ReadLeaseFloorOf(state.Quorum.Configuration).Ticks * 100;
-        needed = Math.Max(floor, LeaseMargin.Lengthen(longest));
+        needed = Math.Max(floor, LeaseMargin.Lengthen(maxWait));
     }
 
-    /// <summary>A round begins. The leader promises too.</summary>
+    /// <summary>Makes the leader's own promise at the start of a round, if promises are wanted.</summary>
     public void OnRound()
     {
         if (!AreWanted || state.ReadLeaseDuration == 0 || state.Configurations.Index > state.Commit)
@@ -72,7 +93,8 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
 
         if (quorum is null)
         {
-            (quorum, firstRound) = (state.Quorum, rounds.Sent);
+            quorum = state.Quorum;
+            firstRound = rounds.Sent;
             ends = new long[quorum.Count];
             Array.Fill(ends, Never);
         }
@@ -85,19 +107,27 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     }
 
     /// <summary>
-    /// Whether the round asks a member with this match. The member must have the configuration on its disk. By that it
-    /// knows the duration, and knows after a restart that it may have promised. With an entry of this term, its log no
-    /// longer ends with another leader's configuration.
+    /// Returns whether the current round asks for the promise of a member that has flushed the log up to
+    /// <paramref name="match"/>.
     /// </summary>
+    /// <remarks>
+    /// The member must have the configuration on its disk. From that it knows the duration, and knows after a restart
+    /// that it may have promised. It must also have an entry of this term, so that its log no longer ends with another
+    /// leader's configuration.
+    /// </remarks>
     public bool Asks(long match) =>
         quorum is not null && AreWanted && match >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
-    /// <summary>A member has promised in its response to a round. Its promise began after the round was sent.</summary>
+    /// <summary>
+    /// Counts the promise in a member's response. The promise is counted from the time at which the round was sent,
+    /// because it surely started after that.
+    /// </summary>
     public void OnPromise(HeartbeatResponse response)
     {
-        (MemberId from, long round) = (response.From, response.Round);
+        MemberId from = response.From;
+        long round = response.Round;
         long age = rounds.Age(round, state.Now);
-        // A fast clock ends its promise early (G8).
+        // A member whose clock is in doubt does not count, because a fast clock would end its promise early (rule G8).
         if (quorum is not null && round >= firstRound && age >= 0 && !state.Inputs.DoubtedClocks.Contains(from))
         {
             Note(from, state.Now - age, response.PromiseDuration);

@@ -1,13 +1,14 @@
 namespace Loom.Raft.Consensus.ReadLeases;
 
-/// <summary>
-/// G6: a member that has held writes up gets no read lease for ten durations. The wait doubles each time, up to 300
-/// durations. It begins at ten again once the member has gone that long without a wait.
-/// </summary>
+/// <summary>Keeps a member that has delayed writes from getting another read lease for a while (rule G6).</summary>
+/// <remarks>
+/// The first backoff lasts 10 lease durations, and each further one twice as long, up to 300. It starts at 10 again
+/// once the member has gone 300 durations without a backoff.
+/// </remarks>
 internal sealed class LeaseBackoff
 {
-    private const int Shortest = 10;
-    private const int Longest = 300;
+    private const int MinDurations = 10;
+    private const int MaxDurations = 300;
 
     private long endsAt = long.MinValue;
     private int durations;
@@ -16,7 +17,8 @@ internal sealed class LeaseBackoff
 
     public void Begin(long now, long duration)
     {
-        durations = now - (Longest * duration) > endsAt ? Shortest : Math.Min(2 * durations, Longest);
+        bool startsAnew = now - (MaxDurations * duration) > endsAt;
+        durations = startsAnew ? MinDurations : Math.Min(2 * durations, MaxDurations);
         endsAt = now + (durations * duration);
     }
 }
