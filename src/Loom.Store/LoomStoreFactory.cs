@@ -372,7 +372,7 @@ internal static class LoomStoreFactory
                     "The record store has failed; this member serves nothing more. {Advice}",
                     error.GetBaseException() is OutOfMemoryException
                         ? Raft.Model.OutOfMemory.Advice
-                        : "Mend the disk and restart it: it goes on from its last checkpoint and the log."
+                        : "Fix the disk and restart it: it goes on from its last checkpoint and the log."
                 ),
             log
         );

@@ -40,7 +40,7 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or LoomException or RaftException)
             {
                 throw new IOException(
-                    $"{end.Reason}. The observer has newer data, and follows only when it has kept that in {folder}: {e.Message.TrimEnd('.')}. Mend that, and it goes on. Or save the data with loom backup save, and restart the observer.",
+                    $"{end.Reason}. The observer has newer data, and follows only when it has kept that in {folder}: {e.Message.TrimEnd('.')}. Fix that, and it goes on. Or save the data with loom backup save, and restart the observer.",
                     e
                 );
             }

@@ -158,7 +158,7 @@ internal sealed partial class DashboardActions
             ),
             { Kind: null } => throw Conflict($"The record of the job {job.Id} cannot be read."),
             { IsOpen: true, Unread: not null } =>
-                "The workers try the parked job again. Without a mended version, it is parked once more.",
+                "The workers try the parked job again. Without a fixed version, it is parked once more.",
             { IsOpen: true } =>
                 "The job is due at once, and so is the next attempt of a step or an undo. A sleep, or a wait for a signal or a child, goes on.",
             { ParentQueue: { } queue } when JobKeys.ParentOf(job.Id) is { } parent =>

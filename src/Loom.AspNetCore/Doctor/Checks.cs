@@ -68,7 +68,7 @@ internal static class Checks
         "no-leader",
         "The cluster has no leader",
         "No member knows a leader, though enough voters seem to run. Writes wait. An election normally takes less than a second.",
-        "Run the doctor again. If the finding stays, mend the findings about links and disks, or raise --election-timeout (LoomOptions.ElectionTimeout)."
+        "Run the doctor again. If the finding stays, fix the findings about links and disks, or raise --election-timeout (LoomOptions.ElectionTimeout)."
     );
 
     public static readonly Check MemberDown = Add(
@@ -89,7 +89,7 @@ internal static class Checks
         "member-failed",
         "A member has failed",
         "The member met an error after which it must not go on. It serves nothing more.",
-        "Mend the cause that the member names, and restart it. To check its files first, stop it and run: loom verify DIR."
+        "Fix the cause that the member names, and restart it. To check its files first, stop it and run: loom verify DIR."
     );
 
     public static readonly Check WritesStalled = Add(
@@ -271,7 +271,7 @@ internal static class Checks
         "backup-fails",
         "The scheduled backups of a member fail",
         "The last attempt failed, or has run for more than an hour. The older backups stay, and grow old.",
-        "Mend the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
+        "Fix the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
     public static readonly Check NoBackups = Add(
@@ -460,7 +460,7 @@ internal static class Checks
         "jobs-dead",
         "A queue has dead jobs",
         "These jobs have failed for good, or their undo has. Their work is not done, and the store forgets them after some time.",
-        "Read their errors: loom jobs list QUEUE --state dead. Mend the cause, and use loom jobs retry, which begins an undone job anew. Or forget them: loom jobs purge QUEUE --state dead."
+        "Read their errors: loom jobs list QUEUE --state dead. Fix the cause, and use loom jobs retry, which begins an undone job anew. Or forget them: loom jobs purge QUEUE --state dead."
     );
 
     public static readonly Check JobsNotTaken = Add(

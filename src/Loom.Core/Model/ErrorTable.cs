@@ -241,7 +241,7 @@ internal static class ErrorTable
             LoomErrorCode.InvalidConfiguration,
             "invalid configuration",
             "An application reads its configuration from a prefix. A key or value there is not UTF-8 text, or what listens for changes in the application has failed.",
-            "Put text there, or keep binary values under another prefix. Mend the listener that the message names."
+            "Put text there, or keep binary values under another prefix. Fix the listener that the message names."
         ),
         new(
             LoomErrorCode.UniqueViolation,

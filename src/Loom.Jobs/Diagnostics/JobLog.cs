@@ -16,7 +16,7 @@ internal static partial class JobLog
     [LoggerMessage(
         3102,
         LogLevel.Error,
-        "The job {Job} in {Queue} is put aside in its attempt {Attempts}. Mend the cause, then retry it. Last error: {Error}"
+        "The job {Job} in {Queue} is put aside in its attempt {Attempts}. Fix the cause, then retry it. Last error: {Error}"
     )]
     public static partial void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error);
 

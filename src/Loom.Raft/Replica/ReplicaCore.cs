@@ -9,7 +9,7 @@ namespace Loom.Raft.Replica;
 /// </summary>
 /// <remarks>
 /// <para>The consensus core only agrees on a log. This class adds the callers (<see cref="ReplicaCalls"/>) and the
-/// state (<see cref="AppliedState"/>) to it, and runs the core through <see cref="ConsensusDriver"/>. It has no thread,
+/// state (<see cref="ApplierDriver"/>) to it, and runs the core through <see cref="ConsensusDriver"/>. It has no thread,
 /// task, socket or clock, so the simulator runs the same code as production (rule T2). Only one thread may call it at a
 /// time. It handles all events of a step first, and then lets each part act once, so writes and reads that arrive
 /// together share their messages and flushes.</para>
@@ -53,7 +53,7 @@ internal sealed class ReplicaCore
     private readonly StateSwitch stateSwitch;
     private readonly Checkpoints checkpoints;
     private readonly Captures captures;
-    private readonly AppliedState state;
+    private readonly ApplierDriver state;
     private readonly LeaderHealth leaderHealth;
     private readonly WriteHealth writeHealth;
     private readonly StatusBuilder status;
@@ -82,7 +82,7 @@ internal sealed class ReplicaCore
         stateSwitch = new StateSwitch(options, consensus, gate, log, applyQueue, effects);
         checkpoints = new Checkpoints(options, core, consensus, log, opened);
         captures = new Captures(options, core, gate, log, random, effects.Captures);
-        state = new AppliedState(
+        state = new ApplierDriver(
             core,
             consensus,
             applyQueue,

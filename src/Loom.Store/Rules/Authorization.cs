@@ -123,11 +123,11 @@ internal static class Authorization
 
     private static bool IsPermitted(PutOperation put, Grants grants) =>
         grants.MayWrite(KeyRange.Single(put.Key))
-        && (!ShowsPrevious(put.IncludePrevious || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
+        && (!(put.IncludePrevious || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
         && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number));
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>
-        grants.MayWrite(delete.Range) && (!ShowsPrevious(delete.IncludePrevious) || grants.MayRead(delete.Range));
+        grants.MayWrite(delete.Range) && (!delete.IncludePrevious || grants.MayRead(delete.Range));
 
     private static bool IsPermitted(Transaction transaction, Grants grants)
     {
@@ -141,8 +141,6 @@ internal static class Authorization
 
         return IsPermitted(transaction.Success, grants) && IsPermitted(transaction.Failure, grants);
     }
-
-    private static bool ShowsPrevious(bool asked) => asked;
 
     private static bool IsPermitted(IReadOnlyList<Operation> operations, Grants grants)
     {

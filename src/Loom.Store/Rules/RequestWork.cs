@@ -186,7 +186,7 @@ internal ref struct RequestWork(ReadView state)
     /// </summary>
     private struct Weigher(long bytes, long limit, bool isKeysOnly) : IKeyVisitor
     {
-        private const int DashboardKeys = 16;
+        private const int PageKeys = 16;
 
         public long Bytes { get; private set; } = bytes;
 
@@ -210,7 +210,7 @@ internal ref struct RequestWork(ReadView state)
                 return false;
             }
 
-            if (Unknown?.Count == DashboardKeys)
+            if (Unknown?.Count == PageKeys)
             {
                 Next = [.. key, 0];
                 return false;

@@ -66,7 +66,7 @@ internal sealed class RecordDirectory : IRecordDirectory
         {
             throw new RaftException(
                 RaftErrorCode.CannotOpen,
-                $"The records in {path} cannot be opened now: {obstacle.Message}. {Given(origin)}. Mend the cause (limit of open files, permissions, memory, disk space) and start this member again",
+                $"The records in {path} cannot be opened now: {obstacle.Message}. {Given(origin)}. Fix the cause (limit of open files, permissions, memory, disk space) and start this member again",
                 WriteOutcome.NotApplied,
                 e
             );

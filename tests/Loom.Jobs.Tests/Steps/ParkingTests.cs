@@ -5,7 +5,7 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 
 namespace Loom.Jobs.Tests.Steps;
 
-/// <summary>Goal: a fault in a workflow's own code neither undoes nor completes its job, and a mended version continues it (J14).</summary>
+/// <summary>Goal: a fault in a workflow's own code neither undoes nor completes its job, and a fixed version continues it (J14).</summary>
 public sealed class ParkingTests
 {
     [TestCase("returns early", "does not come to it")]

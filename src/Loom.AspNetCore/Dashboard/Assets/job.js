@@ -36,7 +36,7 @@ export const job = ({ queue = "", id = "" }) => ({
 
 function advice({ state, endsAs, awaitsUndo, isParked }) {
   if (isParked)
-    return note("bad", h("b", "This job is parked. "), "Its last error says why. Nothing was undone, and a mended version continues it.");
+    return note("bad", h("b", "This job is parked. "), "Its last error says why. Nothing was undone, and a fixed version continues it.");
   if (!awaitsUndo) return null;
   return endsAs
     ? note("bad", h("b", "The undo has failed. "), "What the job has done may still exist. A retry repeats only the undo.")

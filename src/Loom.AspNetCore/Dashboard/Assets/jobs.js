@@ -28,7 +28,7 @@ export function remarkOn({ state, endsAs, isUndone, isParked }) {
 }
 
 export function waitsFor(job) {
-  if (job.isParked) return "a mended version";
+  if (job.isParked) return "a fixed version";
   if (job.waitsFor) return visible(job.waitsFor);
   if (job.due > Date.now()) return job.attempts > 0 ? "its next attempt" : "its time";
   return job.orderKey || job.concurrencyKey ? "a worker, or other jobs of its key" : "a worker";

@@ -24,7 +24,7 @@ internal static class WorkflowFaults
         new(
             $"An earlier run has recorded the {missed.Subject}, and this run "
                 + (instead is null ? "does not come to it. " : $"asks for the {instead.Subject} in its place. ")
-                + "If that was the clean-up after a bug which is mended now, the job must not go on: end it with TerminateAsync. "
+                + "If that was the clean-up after a bug which is fixed now, the job must not go on: end it with TerminateAsync. "
                 + "If a branch or a name rests on a time, a random number or a record, read that in a step. "
                 + $"If this version has dropped it, call job.DropStep(\"{missed.Name}\"). "
                 + "If it has added a call, raise its [JobVersion] and put the call under job.IsVersionAtLeast."
@@ -59,7 +59,7 @@ internal static class WorkflowFaults
 
     public static WorkflowFaultException Threw(Exception exception) =>
         new(
-            $"The workflow has thrown outside of a step. Mend it, or throw JobFailedException to fail the job. {exception}",
+            $"The workflow has thrown outside of a step. Fix it, or throw JobFailedException to fail the job. {exception}",
             exception
         );
 }

@@ -256,7 +256,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
     {
         string error = $"The job's result {JobValues.WhyNotStored(refusal)}";
         return job.Workflow is null
-            ? RunEnd.PutAside($"{error} Mend the cause and retry the job.", hasUndo: false)
+            ? RunEnd.PutAside($"{error} Fix the cause and retry the job.", hasUndo: false)
             : Park(new WorkflowFaultException(error));
     }
 

@@ -150,7 +150,7 @@ internal static class JobTable
         );
 
     private static string WaitsFor(JobInfo job) =>
-        job.IsParked ? "a mended version (parked)" : Printable(job.WaitDescription);
+        job.IsParked ? "a fixed version (parked)" : Printable(job.WaitDescription);
 
     private static string? Undo(JobInfo job) =>
         job switch

@@ -11,7 +11,7 @@ namespace Loom.Raft.Replica;
 /// It holds no state of the application. It also checks that this replica's hash equals that of the majority, and stops
 /// handing out entries if it does not (rule S5).
 /// </remarks>
-internal sealed class AppliedState(
+internal sealed class ApplierDriver(
     RaftCore core,
     ConsensusDriver consensus,
     ApplyQueue applyQueue,
