@@ -39,6 +39,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
 
     private volatile bool hasEnded;
     private long revision = group?.Revision ?? 0;
+
     // Completes when all writes that must read first are known.
     private Task planned = Task.CompletedTask;
     private ExceptionDispatchInfo? failedWrite;

@@ -161,5 +161,4 @@ internal sealed class EmbeddingSampleTests
 
         public LoomIndex<string, int, Item> ByName { get; }
     }
-
 }

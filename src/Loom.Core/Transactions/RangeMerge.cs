@@ -52,8 +52,14 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
 
         ReadOnlyMemory<byte> last = stored.KeyValues[^1].Key;
         return query.SortOrder == SortOrder.Descend
-            ? query.Range with { Start = last }
-            : query.Range with { End = (byte[])[.. last.Span, 0] };
+            ? query.Range with
+            {
+                Start = last,
+            }
+            : query.Range with
+            {
+                End = (byte[])[.. last.Span, 0],
+            };
     }
 
     /// <summary>Returns the result that the function gets: the fetched keys with its own writes applied.</summary>

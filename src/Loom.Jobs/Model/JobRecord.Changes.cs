@@ -68,7 +68,8 @@ internal sealed partial record JobRecord
     /// </summary>
     private bool IsReleasedOnTime => WaitsFor is not null || (OrderKey is not null && Turn == 0);
 
-    public static string Cut(string text, int maxLength = MaxErrorLength) => text.Length <= maxLength ? text : text[..maxLength];
+    public static string Cut(string text, int maxLength = MaxErrorLength) =>
+        text.Length <= maxLength ? text : text[..maxLength];
 
     /// <summary>
     /// Returns whether the job belongs in the folder <see cref="JobKeys.Parked"/>, because it is not due soon.

@@ -132,6 +132,5 @@ internal sealed class ElectionTimer(CoreState state)
     /// </summary>
     public long DrawJitter() => elections == 0 ? 0 : state.Random.Below(1 + HeadStart(1));
 
-    private static long Doubled(long wait, int times, long max) =>
-        Math.Min(wait << Math.Min(times, MaxDoublings), max);
+    private static long Doubled(long wait, int times, long max) => Math.Min(wait << Math.Min(times, MaxDoublings), max);
 }

@@ -222,7 +222,9 @@ internal sealed class LeaseRenewals(
         else
         {
             batch = [];
-            foreach ((long id, TaskCompletionSource<LeaseRenewal> source) in queue.Waiting.Take(CommandLimits.MaxLeases))
+            foreach (
+                (long id, TaskCompletionSource<LeaseRenewal> source) in queue.Waiting.Take(CommandLimits.MaxLeases)
+            )
             {
                 batch.Add(id, source);
             }

@@ -154,10 +154,7 @@ internal sealed class JobRunner(
             {
                 long now = Environment.TickCount64;
                 long due = Volatile.Read(ref nextLogAt);
-                if (
-                    now >= due
-                    && Interlocked.CompareExchange(ref nextLogAt, now + LogIntervalMilliseconds, due) == due
-                )
+                if (now >= due && Interlocked.CompareExchange(ref nextLogAt, now + LogIntervalMilliseconds, due) == due)
                 {
                     parts.Log.JobsNotClaimed(parts.Keys.Queue, exception.Message);
                 }

@@ -187,8 +187,7 @@ internal sealed class JobWorker : IAsyncDisposable
         try
         {
             List<HeldJob> claims = await claimer.TryAsync(taken, token).ConfigureAwait(false);
-            choice =
-                claims.Count < count ? Math.Min(MaxChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
+            choice = claims.Count < count ? Math.Min(MaxChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
             maxInEntry = Math.Min(Claimer.MostInEntry, maxInEntry + 1);
             return claims;
         }

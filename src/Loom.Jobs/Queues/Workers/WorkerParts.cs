@@ -48,7 +48,10 @@ internal sealed record WorkerParts(
             return settled;
         }
 
-        return settled with { ExpiresAt = (settled.EndedAt ?? now) + Options.DeadRetention };
+        return settled with
+        {
+            ExpiresAt = (settled.EndedAt ?? now) + Options.DeadRetention,
+        };
     }
 
     /// <summary>
