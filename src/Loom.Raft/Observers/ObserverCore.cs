@@ -255,10 +255,8 @@ internal sealed class ObserverCore
     private void LeaveHistory()
     {
         reads.FailAll(RaftErrorCode.NewHistory);
-        {
-            proposer.ConcludeAll(RaftErrorCode.NewHistory);
-            (forwarder, proposer) = NewProposer();
-        }
+        proposer.ConcludeAll(RaftErrorCode.NewHistory);
+(forwarder, proposer) = NewProposer();
 
         view = default;
         isBetweenHistories = noQuorum = effects.StatusChanged = true;

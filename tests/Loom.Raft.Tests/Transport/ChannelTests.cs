@@ -125,7 +125,7 @@ public sealed class ChannelTests
         pair.RestartWest();
         pair.WaitUntilUp();
         pair.East.Send(Heartbeat(77));
-        Assert.That(pair.WestEvents.Take(1)[0].Commit, Is.EqualTo(77));
+        Assert.That(pair.WestEvents.Take(1).Cast<Heartbeat>().Single().Commit, Is.EqualTo(77));
     }
 
     /// <summary>N2: port scans, health checks, half-open connections and garbage disturb nobody.</summary>
@@ -156,7 +156,7 @@ public sealed class ChannelTests
             }
         }
         pair.East.Send(Heartbeat(5));
-        Assert.That(pair.WestEvents.Take(1)[0].Commit, Is.EqualTo(5));
+        Assert.That(pair.WestEvents.Take(1).Cast<Heartbeat>().Single().Commit, Is.EqualTo(5));
         Assert.That(pair.EastEvents.Disconnected.Count, Is.Zero);
         // Each silent connection is closed from the other side within the handshake limit.
         foreach (Socket socket in silent)
@@ -235,7 +235,7 @@ public sealed class ChannelTests
             );
         }
         pair.East.Send(Heartbeat(6));
-        Assert.That(pair.WestEvents.Take(1)[0].Commit, Is.EqualTo(6));
+        Assert.That(pair.WestEvents.Take(1).Cast<Heartbeat>().Single().Commit, Is.EqualTo(6));
         Assert.That(pair.WestEvents.Failure, Is.Null);
     }
 

@@ -331,7 +331,7 @@ public sealed class PeerTlsTests
         {
             member.Renew(next.Issue($"m{member.Id}", ["127.0.0.1"], CertificateUse.Server | CertificateUse.Client));
             east.Transport.Send(Heartbeat(1));
-            Assert.That(west.Events.Take(1)[0].Commit, Is.EqualTo(1), "open lanes go on");
+            Assert.That(west.Events.Take(1).Cast<Heartbeat>().Single().Commit, Is.EqualTo(1), "open lanes go on");
             east.Transport.HangUp(west.Id);
             west.Transport.HangUp(east.Id);
             WaitUntilUp();
@@ -363,7 +363,7 @@ public sealed class PeerTlsTests
             {
                 long start = MonotonicClock.Nanoseconds;
                 east.Transport.Send(Heartbeat(i));
-                Assert.That(west.Events.Take(1)[0].Commit, Is.EqualTo(i));
+                Assert.That(west.Events.Take(1).Cast<Heartbeat>().Single().Commit, Is.EqualTo(i));
                 longest = Math.Max(longest, (MonotonicClock.Nanoseconds - start) / 1e6);
                 Thread.Sleep(10);
             }

@@ -15,7 +15,9 @@ public sealed partial class WordsTests
         "docs/contribute/architecture.md",
         "docs/contribute/reliability.md",
         "docs/contribute/promises.md",
+        "docs/contribute/reading-the-core.md",
         "docs/decisions/",
+        "src/",
     ];
 
     [Test]

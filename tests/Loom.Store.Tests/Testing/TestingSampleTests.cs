@@ -1,5 +1,4 @@
 using Loom.Testing;
-using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;
