@@ -10,7 +10,9 @@ public readonly record struct MemberId : IComparable<MemberId>, IFormattable
     /// <summary>The id that names no member. It is the default value.</summary>
     public static readonly MemberId None;
 
-    /// <summary>Makes the id with this number, for example from the digits that <c>loom member list</c> prints.</summary>
+    /// <summary>
+    /// Creates the id with this number, for example from the digits that <c>loom member list</c> prints.
+    /// </summary>
     [JsonConstructor]
     public MemberId(ulong value) => Value = value;
 

@@ -26,7 +26,9 @@ public enum MembershipRefusal : byte
     /// <summary>The member has not caught up with the leader, or has never connected. Try again later.</summary>
     NotInStep = 6,
 
-    /// <summary>No voter would be left, none of today's would stay, or the voters could not meet the placement goal.</summary>
+    /// <summary>
+    /// No voter would be left, none of today's would stay, or the voters could not meet the placement goal.
+    /// </summary>
     NoQuorumLeft = 7,
 
     /// <summary>
@@ -49,6 +51,8 @@ public enum MembershipRefusal : byte
     /// </summary>
     AskedObserver = 12,
 
-    /// <summary>The feature level cannot rise: a member or an observer is older, or a member is not connected.</summary>
+    /// <summary>
+    /// The feature level cannot rise: a member or an observer is older, or a member is not connected.
+    /// </summary>
     OlderVersion = 13,
 }

@@ -86,7 +86,9 @@ internal static class ClusterSettings
                 : null,
         };
 
-    /// <summary>Returns the configuration with such read leases, or null if a configuration cannot hold these values.</summary>
+    /// <summary>
+    /// Returns the configuration with such read leases, or null if a configuration cannot hold these values.
+    /// </summary>
     /// <param name="configuration">The present configuration.</param>
     /// <param name="duration">The longest duration of a lease. Zero turns leases off.</param>
     /// <param name="scope">What the leases cover. An empty text stands for the whole state.</param>
@@ -105,7 +107,9 @@ internal static class ClusterSettings
         return scope.Length == 0 ? whole : whole.WithSetting(ReadLeaseScope, scope);
     }
 
-    /// <summary>Splits a value of <see cref="ReadLeases"/> at its first comma: "2s,config/,flags/" has the head "2s".</summary>
+    /// <summary>
+    /// Splits a value of <see cref="ReadLeases"/> at its first comma: "2s,config/,flags/" has the head "2s".
+    /// </summary>
     public static (string Head, string Scope) SplitScope(string value) =>
         value.Split(',', 2) is [var head, var scope] ? (head, scope) : (value, "");
 

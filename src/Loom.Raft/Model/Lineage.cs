@@ -75,7 +75,10 @@ internal sealed record Lineage
         return position.Term == 0;
     }
 
-    /// <summary>Returns the term of an entry of this history, or null if the entry is newer, or older than the terms that are kept.</summary>
+    /// <summary>
+    /// Returns the term of an entry of this history, or null if the entry is newer, or older than the terms that are
+    /// kept.
+    /// </summary>
     public long? TermAt(long index) =>
         index <= Index && Terms.LastOrDefault(one => one.First <= index) is { Term: > 0 } found ? found.Term : null;
 

@@ -134,9 +134,10 @@ public sealed class RaftNodeOptions
     public TimeSpan AutopilotRemovalDelay { get; set; } = RaftOptionTable.AutopilotRemovalDelay.Default;
 
     /// <summary>
-    /// If true, a voter that closes first gives its vote to a caught-up standby of its datacenter, and becomes a standby.
-    /// That adds up to <see cref="RequestTimeout"/> to the close. If no standby takes the vote, the member logs a warning
-    /// and closes as a voter. Set it on standbys too: they then get no vote while they close. Default false.
+    /// If true, a voter gives its vote to a caught-up standby of its datacenter before it closes, and becomes a
+    /// standby. That makes the close take up to <see cref="RequestTimeout"/> longer. If no standby takes the vote, the
+    /// member logs a warning and closes as a voter. Set it on standbys too, so that they get no vote while they close.
+    /// Default false.
     /// </summary>
     public bool LeaveOnStop { get; set; }
 
@@ -154,8 +155,8 @@ public sealed class RaftNodeOptions
     internal IReadOnlyList<string> FirstSettings { get; set; } = [];
 
     /// <summary>
-    /// Turns the text of <see cref="Configuration.ReadLeaseScope"/> into the state machine's test of a write (rule G9). By
-    /// default there is no such function, and each entry waits for the holders of read leases.
+    /// Turns the text of <see cref="Configuration.ReadLeaseScope"/> into the state machine's test of a write (rule G9).
+    /// By default there is no such function, and each entry waits for the holders of read leases.
     /// </summary>
     internal Func<string, Model.ILeaseScope>? ParseLeaseScope { get; set; }
 

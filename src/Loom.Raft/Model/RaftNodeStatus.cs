@@ -125,12 +125,14 @@ public sealed record RaftNodeStatus
     /// </summary>
     internal bool IsCutOff { get; init; }
 
-    /// <summary>The flush or the write that this replica waits for, whether it is overdue or not. It is null if there is none.</summary>
+    /// <summary>
+    /// The flush or the write that this replica waits for, whether it is overdue or not. It is null if there is none.
+    /// </summary>
     internal Model.WriteStall? Wait { get; init; }
 
     /// <summary>
-    /// Why writes through this replica do not complete, although it may hear its leader: its disk, its link or the quorum.
-    /// It is null while they complete.
+    /// Why writes through this replica do not complete, although it may hear its leader: its disk, its link or the
+    /// quorum. It is null while they complete.
     /// </summary>
     public string? Stall { get; init; }
 

@@ -10,7 +10,8 @@ namespace Loom.Raft.Observers;
 /// compares the two monotonic clocks. The observer's pings carry the result back, for <c>loom doctor</c>. It is
 /// thread-safe.
 /// <code>
-///  Ping  clock i64 │ date ahead, ticks i64 │ faster, ppm i64 │ its error, ppm i64; -1: not measured │ pause, ns i64 │ its age, ns i64
+///  Ping  clock i64 │ date ahead, ticks i64 │ faster, ppm i64 │ its error, ppm i64; -1: not measured │
+///        pause, ns i64 │ its age, ns i64
 ///        then, added by the connection: the backup that the observer has kept, text (rule H3) │ erased revision i64
 /// </code>
 /// </summary>

@@ -62,7 +62,9 @@ internal sealed class RpcHandlers
 
     public bool IsForObservers(string topic) => Find(topic) is { IsForObservers: true };
 
-    /// <summary>Serves one request after the other, on the connection's own thread, until the caller hangs up.</summary>
+    /// <summary>
+    /// Serves one request after the other, on the connection's own thread, until the caller hangs up.
+    /// </summary>
     public void Serve(BulkConnection connection)
     {
         while (TryServe(connection, isObserver: false)) { }

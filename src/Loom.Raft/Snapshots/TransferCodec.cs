@@ -5,7 +5,8 @@ namespace Loom.Raft.Snapshots;
 /// <summary>
 /// Encodes and decodes the bodies of the frames of a snapshot transfer (docs/contribute/data-files.md):
 /// <code>
-///  SnapshotRequest  version u8 = 1 │ min index i64 │ resume u64 │ chunks i64 │ bytes i64 │ hash u128 │ cursor (u32 length, bytes)
+///  SnapshotRequest  version u8 = 1 │ min index i64 │ resume u64 │ chunks i64 │ bytes i64 │ hash u128 │
+///                   cursor (u32 length, bytes)
 ///  SnapshotRefusal  reason u8 │ bytes i64 │ text (u32 length, UTF-8)
 ///  SnapshotOffer    estimated bytes i64 │ manifest (u32 length, SnapshotManifestCodec; empty: resumed)
 ///  SnapshotChunk    number i64, from 1 │ cursor (u32 length, bytes) │ bytes of state to the end

@@ -3,30 +3,40 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Mends what may be lost after a failure (E7). A voter that has failed for long gives its vote to a standby, and waits
-/// as <see cref="MemberRole.Suspended"/>. Where that would give a datacenter a majority (E10), it keeps its vote, and two
-/// standbys get one each. <see cref="VoteReturn"/> undoes both. The configuration says who waits and who stands in, so
-/// the next leader goes on with what the last one began.
-/// It comes to rest: a vote moves only to a member that can be counted on and lets more be lost, and moves back once.
-/// Pure: time comes with what the leader sees.
+/// Restores the cluster's tolerance of failures after a voter has failed, by giving votes to standbys (rule E7). It
+/// runs on the leader, and only advises which configuration to propose.
 /// </summary>
-/// <param name="timeout">A voter that has failed for so long gives its vote away, ns.</param>
-/// <param name="members">What the leader sees of the members.</param>
+/// <remarks>
+/// <para>A voter that has failed for long enough loses its vote to a standby, and waits as
+/// <see cref="MemberRole.Suspended"/>. If that would give one datacenter a majority (rule E10), the voter keeps its
+/// vote, and two standbys get one each. <see cref="VoteReturn"/> later undoes both. The configuration records which
+/// members are suspended and which stand in, so the next leader continues what the last one started.</para>
+/// <para>Votes do not move back and forth forever. A vote moves only to a healthy member, only if the cluster then
+/// survives more failures, and it moves back only once.</para>
+/// <para>The class reads no clock and does no I/O. The time comes from <see cref="MemberHealth"/>.</para>
+/// </remarks>
+/// <param name="timeout">How long a voter must have failed before it loses its vote, in nanoseconds.</param>
+/// <param name="members">The health of the members, as the leader sees it.</param>
 internal sealed class Autopilot(long timeout, MemberHealth members)
 {
     private readonly DeadStandbys deadStandbys = new(members);
     private MemberId[] voters = [];
     private long changedAt = long.MinValue;
 
-    /// <summary>The setting may change (E13). The pause since the last change of the voters goes on counting.</summary>
+    /// <summary>
+    /// How long a voter must have failed before it loses its vote, in nanoseconds. It is a setting, and may change at
+    /// any time (rule E13). That does not restart the pause after the last change of the voters.
+    /// </summary>
     public long Timeout { get; set; } = timeout;
 
-    /// <summary>A standby that has been dead for so long is removed (E15), ns. Zero: never.</summary>
+    /// <summary>
+    /// How long a standby must have been dead before it is removed, in nanoseconds. Zero means never (rule E15).
+    /// </summary>
     public long RemovalDelay { get; set; }
 
     private VoteReturn Returns => new(Timeout, members);
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>Forgets what was observed, because this member is not the leader.</summary>
     public void Forget()
     {
         voters = [];
@@ -34,10 +44,14 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
         deadStandbys.Forget();
     }
 
-    /// <summary>On the leader, after each look at the members.</summary>
+    /// <summary>
+    /// Returns the change to propose now, or what the autopilot is waiting for. The leader calls it after each update
+    /// of <see cref="MemberHealth"/>.
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="isSettled">It is committed, and leadership is not being transferred.</param>
-    /// <param name="clusterTime">What an entry would be stamped with now, ns.</param>
+    /// <param name="isSettled">True if that configuration is committed, and leadership is not being
+    /// transferred.</param>
+    /// <param name="clusterTime">The cluster time that an entry would get now, in nanoseconds.</param>
     public AutopilotAdvice Tick(Configuration current, bool isSettled, long clusterTime)
     {
         long now = members.Now;
@@ -51,7 +65,8 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
         AutopilotAdvice advice = Repair(current) ?? Returns.Next(current) ?? Rest(current);
         if (advice.Change is null && RemovalDelay > 0)
         {
-            // The voters stay the same, so a removal needs no pause. What is said of votes matters more than its wait.
+            // A removal leaves the voters as they are, so it needs no pause. But a report about votes is more important
+            // than one about a removal that is still waiting.
             AutopilotAdvice? removal = deadStandbys.Next(current, RemovalDelay, Timeout, clusterTime);
             return removal is not null && (removal.Change is not null || advice == AutopilotAdvice.Idle)
                 ? removal

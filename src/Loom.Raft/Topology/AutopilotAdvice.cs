@@ -2,9 +2,11 @@ using System.Globalization;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>What the leader should do now for the cluster's tolerance, and why, in words for people.</summary>
-/// <param name="Change">The configuration to propose; null: none.</param>
-/// <param name="Reason">One or two sentences, also where there is nothing to do.</param>
+/// <summary>
+/// What the <see cref="Autopilot"/> advises the leader to do now, with an explanation for the operator.
+/// </summary>
+/// <param name="Change">The configuration to propose, or null if there is none.</param>
+/// <param name="Reason">One or two sentences for the operator, even if there is nothing to do.</param>
 internal sealed record AutopilotAdvice(Configuration? Change, string Reason)
 {
     public static AutopilotAdvice Idle { get; } = new(null, "Nothing to do: every voter is heard.");

@@ -3,12 +3,16 @@ using Loom.Raft.Consensus.Membership;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Compares what may be lost before and after a change of the members, with the members that are missing today (E7).
-/// Without them, the repair of a cluster would look like a loss: its dead member would still count as a reserve.
+/// Checks whether a change of the members makes the cluster survive fewer failures, by comparing the configurations
+/// before and after it (rule E7).
 /// </summary>
+/// <remarks>
+/// Both are evaluated without the members that are missing today. Otherwise the repair of a cluster would look like a
+/// loss, because its dead member would still count as a reserve.
+/// </remarks>
 /// <param name="current">The configuration in force.</param>
 /// <param name="wanted">The configuration after the change.</param>
-/// <param name="missing">Members of any role that cannot be counted on now.</param>
+/// <param name="missing">The members of any role on which the leader cannot rely now.</param>
 internal sealed class ChangeProof(Configuration current, Configuration wanted, IReadOnlyCollection<MemberId> missing)
 {
     public const string WayToAccept = "accept the risk with a reason (--accept-risk, acceptRisk)";
@@ -17,25 +21,29 @@ internal sealed class ChangeProof(Configuration current, Configuration wanted, I
     private readonly PlacementProof after = PlacementProof.Of(wanted, missing);
     private readonly Configuration joint = JointConsensus.Through(current, wanted);
 
-    /// <summary>Less may be lost afterwards.</summary>
+    /// <summary>True if the cluster would survive fewer failures after the change.</summary>
     public bool ToleratesLess => after.ToleratesLessThan(before);
 
-    /// <summary>Where <see cref="ToleratesLess"/>: what may be lost before and after, with a counter-example.</summary>
+    /// <summary>
+    /// A text that says which failures the cluster survives before and after the change, with a counter-example. It is
+    /// meaningful only if <see cref="ToleratesLess"/> is true.
+    /// </summary>
     public string Difference =>
         $"the cluster can lose {Tolerated(before)} now, and {Tolerated(after)} afterwards: {CounterExample.Of(wanted, missing, Newly())}";
 
-    /// <summary>The members that are there now could not commit this change, nor anything after it.</summary>
+    /// <summary>True if the members that are up now could not commit this change, or anything after it.</summary>
     public bool StopsWrites => before.AnyMembers >= 0 && (after.AnyMembers < 0 || StopsHalfWay);
 
     /// <summary>
-    /// Nothing tells the datacenter of a voter that is removed. With a goal of two datacenters, the other voters must
-    /// stand in two until the change is done (E5).
+    /// True if the joint configuration on the way could not commit. It does not record the datacenter of a voter that
+    /// is removed. So with a goal of two datacenters, the other voters must span two until the change is done (rule
+    /// E5).
     /// </summary>
     private bool StopsHalfWay => missing.Count > 0 && PlacementProof.Of(joint, missing).AnyMembers < 0;
 
-    /// <summary>Why the change must not be made, in words; null: it may be.</summary>
-    /// <param name="acceptRisk">Why less may be lost afterwards. No reason makes up for a change that stops all
-    /// writes.</param>
+    /// <summary>Returns why the change must be refused, or null if it may be made.</summary>
+    /// <param name="acceptRisk">The caller's reason for accepting that the cluster will survive fewer failures, or
+    /// null. No reason allows a change that stops all writes.</param>
     public string? Refusal(string? acceptRisk) =>
         StopsWrites && after.AnyMembers >= 0
             ? $"the change could not be finished: {CounterExample.Of(joint, missing, new Loss([], []))}; start the missing members first, or demote the members that leave, and remove them afterwards"
@@ -45,7 +53,9 @@ internal sealed class ChangeProof(Configuration current, Configuration wanted, I
             ? $"{Difference}; change other members in the same step, or {WayToAccept}"
         : null;
 
-    /// <summary>A smallest loss of the kind that was harmless before.</summary>
+    /// <summary>
+    /// Returns a smallest loss that is fatal after the change, of a kind that was harmless before it.
+    /// </summary>
     private Loss Newly() =>
         after.AnyMembers == 0 ? new Loss([], after.FatalMembers)
         : after.AnyDatacenters < before.AnyDatacenters ? new Loss(after.FatalDatacenters, [])

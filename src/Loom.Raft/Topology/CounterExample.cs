@@ -1,14 +1,14 @@
 namespace Loom.Raft.Topology;
 
-/// <summary>Says why nothing can be written after a loss.</summary>
+/// <summary>Explains to an operator why the cluster could not write after a certain loss.</summary>
 internal static class CounterExample
 {
     /// <summary>
-    /// Such as: without datacenter east and member west1, 2 of 5 voters are left, and a write needs 3.
+    /// Returns a text such as "without datacenter east and member west1, 2 of 5 voters are left, and a write needs 3".
     /// </summary>
-    /// <param name="configuration">The configuration.</param>
-    /// <param name="missing">Members that cannot be counted on already.</param>
-    /// <param name="loss">What is lost beside them; it is fatal.</param>
+    /// <param name="configuration">The configuration that suffers the loss.</param>
+    /// <param name="missing">The members that are already unavailable.</param>
+    /// <param name="loss">What is lost in addition. It must be enough to stop all writes.</param>
     public static string Of(Configuration configuration, IReadOnlyCollection<MemberId> missing, Loss loss)
     {
         string[] lost =

@@ -1,13 +1,15 @@
 namespace Loom.Raft.Topology;
 
-/// <summary>One datacenter and who stands in it, sorted by id.</summary>
+/// <summary>One datacenter and its members, sorted by id.</summary>
 internal sealed record Datacenter(string Name, IReadOnlyList<Member> Members)
 {
-    /// <summary>Members that vote.</summary>
+    /// <summary>The number of voters in this datacenter.</summary>
     public int Voters => Members.Count(m => m.Role == MemberRole.Voter);
 }
 
-/// <summary>A configuration seen by datacenter, in ordinal order of their names.</summary>
+/// <summary>
+/// Groups the members of a configuration by datacenter, in the ordinal order of the datacenters' names.
+/// </summary>
 internal static class Datacenters
 {
     public static IReadOnlyList<Datacenter> Of(Configuration configuration) =>

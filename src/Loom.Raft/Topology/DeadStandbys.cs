@@ -5,27 +5,38 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Removes a standby that has been dead for long (E15). Its silence counts only while the leader hears its datacenter.
-/// Each deployment brings a new leader, so the configuration records since when a standby is dead, in cluster time.
-/// Pure: time comes with what the leader sees.
+/// Decides when the leader removes a standby that has been dead for long, so that dead members do not fill up the
+/// cluster (rule E15).
 /// </summary>
-/// <param name="members">What the leader sees of the members.</param>
+/// <remarks>
+/// <para>A standby's silence counts only while the leader hears another member of its datacenter, so a datacenter that
+/// is merely cut off keeps its standbys. The delay can outlast a leader, since each deployment brings a new one. So the
+/// configuration records since when each standby is dead, in cluster time.</para>
+/// <para>The class reads no clock and does no I/O. The time comes from <see cref="MemberHealth"/>.</para>
+/// </remarks>
+/// <param name="members">The health of the members, as the leader sees it.</param>
 internal sealed class DeadStandbys(MemberHealth members)
 {
-    /// <summary>Among the settings of a configuration: "id=seconds" with commas.</summary>
+    /// <summary>
+    /// The name of the setting that records since when each standby is dead. Its value is a list of "id=seconds",
+    /// separated by commas.
+    /// </summary>
     public const string Record = "dead-standbys";
 
     private const long Second = 1_000_000_000;
     private const long LongestProof = 300 * Second;
 
-    // So many fit into one setting. Further ones are recorded when these are gone.
+    // This many standbys fit into one setting. Further ones are recorded when these are gone.
     private const int MostRecorded = 32;
 
     private readonly SortedDictionary<MemberId, long> heardByOthersAt = [];
     private long watchedSince = long.MinValue;
     private long watchedAt;
 
-    /// <summary>Members whose sign of life shows that the network reaches this one's place.</summary>
+    /// <summary>
+    /// Returns the members whose signs of life show that the network reaches this member's location. They are the other
+    /// members of its datacenter, or all others if it names no datacenter.
+    /// </summary>
     public static IEnumerable<Member> WitnessesOf(Configuration current, Member member)
     {
         Member[] others = [.. current.Members.Where(m => m.Id != member.Id && m.Incarnation != 0)];
@@ -34,29 +45,41 @@ internal sealed class DeadStandbys(MemberHealth members)
             : others.Where(m => m.Datacenter == member.Datacenter);
     }
 
-    /// <summary>One of these peers has a connection with the member. So it lives, even if the leader is cut off from it.</summary>
+    /// <summary>
+    /// Returns whether one of these peers has a connection with the member. If so, the member is alive, even if the
+    /// leader is cut off from it.
+    /// </summary>
     public static bool IsHeardBy(IEnumerable<PeerView> peers, Configuration current, MemberId id) =>
         peers.Any(peer => peer.Id != id && new VoterBits(current, peer.Hears).Contains(id));
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>Forgets how long the standbys were observed, because this member is not the leader.</summary>
     public void Forget() => watchedSince = long.MinValue;
 
-    /// <summary>At each look. Time in which this process did not run says nothing about a standby.</summary>
-    /// <param name="longestGap">Between two looks, ns.</param>
+    /// <summary>
+    /// Notes that the leader has checked the members again. After a long gap the observation starts over, because time
+    /// in which this process did not run says nothing about a standby.
+    /// </summary>
+    /// <param name="longestGap">The longest time between two calls that still counts as continuous, in
+    /// nanoseconds.</param>
     public void Watch(long longestGap)
     {
         bool isNew = watchedSince == long.MinValue || members.Now - watchedAt > longestGap;
         (watchedSince, watchedAt) = (isNew ? members.Now : watchedSince, members.Now);
     }
 
-    /// <summary>A removal, a new record, or what the leader waits for; null: no standby is dead.</summary>
+    /// <summary>
+    /// Returns the advice to remove a standby, to update the record of dead standbys, or to wait. Returns null if no
+    /// standby is dead.
+    /// </summary>
     /// <param name="current">The configuration in force. It is committed, and not joint.</param>
-    /// <param name="delay">So long a standby must be dead, ns.</param>
-    /// <param name="failoverDelay">Of the autopilot, ns. A lost vote moves before any member is removed.</param>
-    /// <param name="clusterTime">It goes on from leader to leader, ns.</param>
+    /// <param name="delay">How long a standby must be dead before it is removed, in nanoseconds.</param>
+    /// <param name="failoverDelay">The autopilot's delay for moving a vote, in nanoseconds. A lost vote must move
+    /// before any member is removed.</param>
+    /// <param name="clusterTime">The cluster time, which continues from one leader to the next, in nanoseconds.</param>
     public AutopilotAdvice? Next(Configuration current, long delay, long failoverDelay, long clusterTime)
     {
-        // Each leader sees the silence itself for so long, whatever the record says: a leader may fail before it clears a record.
+        // Each leader must see the silence itself for this long, whatever the record says, because an earlier leader
+        // may have failed before it could clear the record.
         long proof = Math.Max(Math.Min(delay / 4, LongestProof), 2 * failoverDelay);
         NoteWhatOthersHear(current);
         SortedDictionary<MemberId, long> since = DeadSince(current, proof, clusterTime);
@@ -93,11 +116,18 @@ internal sealed class DeadStandbys(MemberHealth members)
     private static string Names(Configuration current, SortedDictionary<MemberId, long> since) =>
         since.Count == 0 ? "none" : AutopilotAdvice.Names(current.Members.Where(m => since.ContainsKey(m.Id)));
 
-    /// <summary>A place that no member has come for is an operator's plan. A namesake is about to replace the member (E1).</summary>
+    /// <summary>
+    /// Returns whether the member is a standby that may be removed automatically. One that has never connected stays,
+    /// because an operator has planned it. One that shares its name stays too, because the other member is about to
+    /// replace it (rule E1).
+    /// </summary>
     private static bool MayBeRemoved(Configuration current, Member member) =>
         member.Role.IsStandby() && member.Incarnation != 0 && current.Members.Count(m => m.Name == member.Name) == 1;
 
-    /// <summary>Otherwise one restart would remove a standby that only the leader has not heard for a day.</summary>
+    /// <summary>
+    /// Notes which missing members other members still hear. Otherwise a single restart would get a standby removed
+    /// that only the leader has not heard for a day.
+    /// </summary>
     private void NoteWhatOthersHear(Configuration current)
     {
         foreach (MemberId gone in heardByOthersAt.Keys.Where(id => current.Find(id) is null).ToArray())
@@ -114,7 +144,9 @@ internal sealed class DeadStandbys(MemberHealth members)
         }
     }
 
-    /// <summary>By the leader, and by the members that it hears.</summary>
+    /// <summary>
+    /// Returns how long neither the leader nor any member that it hears has heard this standby, in nanoseconds.
+    /// </summary>
     private long UnheardFor(Member standby) =>
         heardByOthersAt.TryGetValue(standby.Id, out long at)
             ? Math.Min(members.UnheardFor(standby.Id), members.Now - at)
@@ -139,7 +171,11 @@ internal sealed class DeadStandbys(MemberHealth members)
         return since;
     }
 
-    /// <summary>It was heard lately, or this leader hears nothing of its datacenter. A new leader counts all as just heard.</summary>
+    /// <summary>
+    /// Returns whether a standby's record of being dead must be dropped, because it was heard recently, or this leader
+    /// hears nothing of its datacenter. A new leader counts all members as just heard, and that alone does not end a
+    /// record.
+    /// </summary>
     private bool EndsRecord(Configuration current, Member standby, long proof) =>
         UnheardFor(standby) < Math.Min(proof, members.Now - watchedSince)
         || WitnessesOf(current, standby).All(witness => members.UnheardFor(witness.Id) >= proof);

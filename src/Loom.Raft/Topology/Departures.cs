@@ -2,33 +2,43 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>What the leader tells a member that is about to stop. Values are on the wire: never renumber.</summary>
+/// <summary>
+/// What the leader tells a member that is about to stop. The numbers are sent between members, so never change them.
+/// </summary>
 internal enum DepartureState : byte
 {
-    /// <summary>It should wait, and ask again.</summary>
+    /// <summary>The member should wait, and ask again.</summary>
     Waits = 0,
 
-    /// <summary>It has no vote, and gets none from another member that stops.</summary>
+    /// <summary>The member has no vote, and will not get one from another member that stops.</summary>
     HasNoVote = 1,
 
-    /// <summary>It keeps its vote, and no wait would change that.</summary>
+    /// <summary>The member keeps its vote, and waiting would not change that.</summary>
     KeepsVote = 2,
 }
 
 /// <summary>
-/// A voter that is about to stop gives its vote to a standby of its datacenter, and becomes a standby (E14). The leader
-/// decides for all of them, so two never choose one standby. The delays of E7 do not apply: what may be lost stays the same.
-/// A pure function of what the leader sees.
+/// Moves the vote of a voter that is about to stop to a standby of its datacenter, and makes the voter a standby. So a
+/// deployment does not cost the cluster its quorum (rule E14).
 /// </summary>
+/// <remarks>
+/// The leader decides for all stopping members, so two of them never choose the same standby. The delays of the
+/// <see cref="Autopilot"/> do not apply, because the cluster survives the same failures as before. The result depends
+/// only on the arguments.
+/// </remarks>
 /// <param name="settled">The configuration in force. It is committed, and not joint.</param>
-/// <param name="members">What the leader sees of the members.</param>
-/// <param name="stopping">Members of any role that have said that they stop.</param>
+/// <param name="members">The health of the members, as the leader sees it.</param>
+/// <param name="stopping">The members of any role that have announced that they stop.</param>
 internal sealed class Departures(ConfigurationAt settled, MemberHealth members, IReadOnlyCollection<MemberId> stopping)
 {
     private Configuration Current => settled.Configuration;
 
-    /// <summary>The next vote to move, or null. The leader's own goes last, because that costs a transfer.</summary>
-    /// <param name="waiting">Members that wait for the leader's response, and since when.</param>
+    /// <summary>
+    /// Returns the change that moves the next vote, or null if none can move now. The leader's own vote goes last,
+    /// because that needs a transfer of leadership.
+    /// </summary>
+    /// <param name="waiting">The members that wait for the leader's response, each with the time at which it
+    /// asked.</param>
     public ProposedChange? Next(IEnumerable<(MemberId Id, long AskedAt)> waiting) =>
         (
             from one in waiting
@@ -40,7 +50,9 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
             select new ProposedChange(Move(voter, heir).Wanted, $"{voter.Label} stops: {heir.Label} gets its vote.")
         ).FirstOrDefault();
 
-    /// <summary>For a member for which <see cref="Next"/> has no move.</summary>
+    /// <summary>
+    /// Returns the response for a stopping member for which <see cref="Next"/> has no move, with the reason.
+    /// </summary>
     public (DepartureState State, string Reason) Of(MemberId id, long askedAt)
     {
         if (Current.Find(id) is not { Role: MemberRole.Voter } voter)
@@ -55,8 +67,9 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
     }
 
     /// <summary>
-    /// A member that waits for its own vote comes first. Members that name no datacenter stand in for each other, unless
-    /// less could be lost then.
+    /// Returns the standbys that could take this voter's vote, the best first. A suspended member, which waits for its
+    /// own vote, comes first. Members that name no datacenter stand in for each other, unless the cluster would then
+    /// survive fewer failures.
     /// </summary>
     private IEnumerable<Member> HeirsOf(Member voter) =>
         Current
@@ -69,7 +82,10 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
             )
             .OrderByDescending(standby => (standby.Role == MemberRole.Suspended, members.WellFor(standby.Id)));
 
-    /// <summary>A standby that died a moment ago still counts as well. So it must have responded since the voter asked.</summary>
+    /// <summary>
+    /// Returns why a standby cannot take the vote now, or null if it can. A standby that died a moment ago still looks
+    /// healthy, so it must have responded since the voter asked.
+    /// </summary>
     private string? WhyUnfit(Member heir, long askedAt) =>
         stopping.Contains(heir.Id) ? "stops too"
         : heir.Incarnation == 0 ? "was never heard"
@@ -78,7 +94,10 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
         : members.UnheardFor(heir.Id) >= members.Now - askedAt ? "has not responded yet"
         : null;
 
-    /// <summary>A stand-in passes its mark on, so the autopilot can still take that vote back.</summary>
+    /// <summary>
+    /// Returns the move of one vote. If the voter is a stand-in, its successor becomes one, so that the autopilot can
+    /// still take that vote back.
+    /// </summary>
     private VoteMove Move(Member voter, Member heir)
     {
         VoteMove move = VoteMove.Of(Current, [voter], [heir]);

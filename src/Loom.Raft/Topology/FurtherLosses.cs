@@ -4,15 +4,17 @@ using Loom.Raft.Topology;
 namespace Loom.Raft;
 
 /// <summary>
-/// What may still be lost once some members are: the second question of the placement proof, with today's dead members.
+/// Computes which further failures the cluster survives, given the members and links that are down today.
+/// <see cref="PlacementSentence"/> says the same for a cluster in which all members are up.
 /// </summary>
 internal static class FurtherLosses
 {
-    /// <summary>What may be lost from here on, in words for people.</summary>
+    /// <summary>Returns a text for the operator that says which further failures the cluster survives.</summary>
     /// <param name="configuration">The configuration in force.</param>
-    /// <param name="lost">Members that cannot be counted on now.</param>
-    /// <param name="noQuorum">There is no leader with a quorum: nothing more has to be lost.</param>
-    /// <param name="cuts">Members that do not hear each other. Without the leader they may form no quorum.</param>
+    /// <param name="lost">The members that are unavailable now.</param>
+    /// <param name="noQuorum">True if there is no leader with a quorum, so that writes have already stopped.</param>
+    /// <param name="cuts">The pairs of members that do not hear each other. Without the leader, they may be unable to
+    /// form a quorum.</param>
     public static string Sentence(
         Configuration configuration,
         IReadOnlyCollection<MemberId> lost,
@@ -45,26 +47,29 @@ internal static class FurtherLosses
         string NameOf(MemberId id) => configuration.Find(id)?.Name ?? id.ToString();
     }
 
-    /// <summary>What is said while no member leads: whom the next leader will hear is not known yet.</summary>
+    /// <summary>
+    /// The text for the time without a leader, when it is not yet known which members the next leader will hear.
+    /// </summary>
     internal const string WhileElecting = "No member leads now: writes wait for an election.";
 
     /// <summary>
-    /// Whether the members that are left elect and commit, by the quorum that the cluster itself counts with.
+    /// Returns whether the remaining members can elect a leader and commit. It uses the same quorum as the consensus
+    /// core.
     /// </summary>
     /// <param name="configuration">The configuration in force.</param>
-    /// <param name="lost">Members that are lost now, or cannot be counted on, of any role.</param>
+    /// <param name="lost">The members of any role that are unavailable now.</param>
     public static bool CanCommit(Configuration configuration, IReadOnlyCollection<MemberId> lost)
     {
         return new LossSearch(configuration).Survives(lost);
     }
 
     /// <summary>
-    /// Any so many further voters may be lost while the rest elects and commits, by the quorum that the cluster itself
-    /// counts with. Zero also when too many are lost already.
+    /// Returns how many further voters may fail, whichever they are, while the rest can still elect and commit. It uses
+    /// the same quorum as the consensus core. The result is also zero if too many are already lost.
     /// </summary>
     /// <param name="configuration">The configuration in force.</param>
-    /// <param name="lost">Members that are lost now, of any role.</param>
-    /// <param name="cuts">Members that do not hear each other.</param>
+    /// <param name="lost">The members of any role that are unavailable now.</param>
+    /// <param name="cuts">The pairs of members that do not hear each other.</param>
     public static int OfVoters(
         Configuration configuration,
         IReadOnlyCollection<MemberId> lost,
@@ -83,7 +88,7 @@ internal static class FurtherLosses
         Further(configuration, lost, cuts) switch
         {
             < 0 when !CanCommit(configuration, lost) => "No write can be committed now.",
-            // Less than none: the leader has a quorum, but no other member would have one.
+            // A negative number here means that the leader has a quorum, but no other member would have one.
             <= 0 => $"The loss of one{more} voter can stop all writes.",
             int further =>
                 $"You can lose any {PlacementSentence.Word(further)}{more} {(further == 1 ? "voter" : "voters")}.",
@@ -99,7 +104,8 @@ internal static class FurtherLosses
         MemberId[] left = [.. configuration.Voters.Union(configuration.OutgoingVoters).Except(lost)];
         CutLink[] open = [.. cuts.Where(cut => left.Contains(cut.One) && left.Contains(cut.Other))];
 
-        // Cuts make the voters of a datacenter unequal, so each loss is tried. No cluster of today survives more.
+        // With broken links, the voters of a datacenter are not interchangeable, so try each set of losses. No cluster
+        // within today's limits survives a larger set than these.
         return open.Length == 0
             ? losses.FatalMembers(lost).Length - 1
             : Enumerable
@@ -108,7 +114,10 @@ internal static class FurtherLosses
                 .Count() - 1;
     }
 
-    /// <summary>A quorum needs voters that all hear each other: of two that do not, one counts.</summary>
+    /// <summary>
+    /// Returns whether a quorum is left whose voters all hear each other. Of two voters that do not, only one can
+    /// count.
+    /// </summary>
     private static bool Survives(LossSearch losses, MemberId[] lost, CutLink[] cuts) =>
         losses.Survives(lost)
         && (

@@ -2,19 +2,26 @@ using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>Who should lead instead, and why, in words for people.</summary>
+/// <summary>The voter to which the leader should transfer leadership, with an explanation for the operator.</summary>
 internal sealed record BetterLeader(MemberId Target, string Reason);
 
-/// <summary>
-/// Where the leader should stand (E8). It moves to a voter that hears a member which this leader does not hear; else to
-/// the first datacenter in an order of preference; else, where there is no order, to the datacenter that most writes
-/// come from. A voter there must have been well for a while under this leader, so leadership does not move more often.
-/// Pure: time comes with what the leader sees.
-/// </summary>
-/// <param name="preferred">Datacenters, the best first; empty: leadership follows the writes.</param>
-/// <param name="health">A voter must have been well for so long before it is preferred, ns.</param>
-/// <param name="electionTimeout">In ns.</param>
-/// <param name="members">What the leader sees of the members.</param>
+/// <summary>Decides whether another voter would be a better leader because of where it is (rule E8).</summary>
+/// <remarks>
+/// <para>Leadership moves for the first of these reasons that applies:</para>
+/// <list type="bullet">
+/// <item>Another voter hears a member that this leader does not hear.</item>
+/// <item>Another voter is in a datacenter that comes earlier in the list of preferred datacenters.</item>
+/// <item>There is no such list, and most writes come from the datacenter of another voter.</item>
+/// </list>
+/// <para>For the last two reasons, that voter must have been healthy for a while under this leader, which limits how
+/// often leadership moves. The class reads no clock and does no I/O. The time comes from
+/// <see cref="MemberHealth"/>.</para>
+/// </remarks>
+/// <param name="preferred">The preferred datacenters, the best first. If the list is empty, leadership follows the
+/// writes.</param>
+/// <param name="health">How long a voter must have been healthy before it is preferred, in nanoseconds.</param>
+/// <param name="electionTimeout">The election timeout, in nanoseconds.</param>
+/// <param name="members">The health of the members, as the leader sees it.</param>
 internal sealed class LeaderPlacement(
     IReadOnlyList<string> preferred,
     long health,
@@ -24,45 +31,58 @@ internal sealed class LeaderPlacement(
 {
     private const long Second = 1_000_000_000;
 
-    /// <summary>After so many attempts that came to nothing the wait does not grow any more: about an hour.</summary>
+    /// <summary>
+    /// The number of failed attempts after which the backoff stops growing. The wait is then about an hour.
+    /// </summary>
     private const int MostAttempts = 6;
 
-    /// <summary>Writes are counted over so long a time, in ns.</summary>
+    /// <summary>The period over which the writes of each datacenter are counted, in nanoseconds.</summary>
     public const long DemandWindow = 300 * Second;
 
-    /// <summary>Fewer writes than this in a window are no demand.</summary>
+    /// <summary>
+    /// The minimum number of writes in one <see cref="DemandWindow"/> for which leadership follows the writes.
+    /// </summary>
     public const long LeastWrites = 300;
 
     private readonly SortedDictionary<string, long> countedBefore = new(StringComparer.Ordinal);
 
-    /// <summary>When each voter last reported that it does not hear another one.</summary>
+    /// <summary>
+    /// When each voter last reported that it does not hear another one, and whether it has done so repeatedly.
+    /// </summary>
     private readonly SortedDictionary<(MemberId Reporter, MemberId Missed), (long At, bool IsRepeat)> missedAt = [];
     private long windowBegan = long.MinValue;
     private long movedAt = long.MinValue;
     private int attempts;
     private bool rests;
 
-    /// <summary>The attempts of this term to move beyond a cut, and the earliest time of the next one.</summary>
+    /// <summary>
+    /// The number of attempts in this term to transfer leadership to a voter that hears a lost member, and the earliest
+    /// time of the next attempt.
+    /// </summary>
     private (int Count, long NextAt) cutMoves = (0, long.MinValue);
 
-    /// <summary>The setting may change (E13).</summary>
+    /// <summary>
+    /// The preferred datacenters, the best first. They are a setting, and may change at any time (rule E13).
+    /// </summary>
     public IReadOnlyList<string> Preferred { get; set; } = preferred;
 
     /// <summary>
-    /// A member that this leader does not hear, and others do, must be unheard for so long, in ns. By then the others have
-    /// missed three pings of a dead member, and have said so. And the callers of a live one are not yet refused (N5).
+    /// How long this leader must not have heard a member before it transfers leadership to a voter that does, in
+    /// nanoseconds. If the member is dead, the others have missed three of its pings by then, and have reported that.
+    /// If it is alive, its callers are not refused yet (rule N5).
     /// </summary>
     public long CutTimeout => 9 * electionTimeout / 4;
 
     /// <summary>
-    /// A member that loses packets is heard by each voter in turn. So a voter that has missed it repeatedly is no better,
-    /// until it has heard it for this long. One cut that has healed does not count as that.
+    /// How long a voter that has repeatedly lost a member must hear it again before it counts as a better leader. A
+    /// member that loses packets is heard by each voter in turn, and leadership must not follow that. A single outage
+    /// that has healed does not count as repeated.
     /// </summary>
     private long SteadyTime => 10 * electionTimeout;
 
     private long Wait => health << attempts;
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>Forgets what was observed, because this member is not the leader.</summary>
     public void Forget()
     {
         (rests, cutMoves) = (true, (0, long.MinValue));
@@ -71,10 +91,15 @@ internal sealed class LeaderPlacement(
         windowBegan = long.MinValue;
     }
 
-    /// <summary>On the leader, after each look at the members.</summary>
-    /// <param name="current">The configuration in force; it is not joint.</param>
-    /// <param name="connected">The members that the leader has a connection with, as bits by position.</param>
-    /// <param name="writes">How many writes have come from the callers of each member since this process began.</param>
+    /// <summary>
+    /// Returns the voter to which leadership should be transferred now, or null. The leader calls it after each update
+    /// of <see cref="MemberHealth"/>.
+    /// </summary>
+    /// <param name="current">The configuration in force. It is not joint.</param>
+    /// <param name="connected">The members with which the leader has a connection, as one bit for each position in the
+    /// configuration.</param>
+    /// <param name="writes">How many writes have come from the callers of each member since this process
+    /// started.</param>
     public BetterLeader? Tick(Configuration current, ulong connected, IReadOnlyDictionary<MemberId, long> writes)
     {
         long now = members.Now;
@@ -82,7 +107,7 @@ internal sealed class LeaderPlacement(
         NoteMissed(current, now);
         string? busiest = Busiest(current, writes, now);
 
-        // The callers of the lost member fail meanwhile. So only attempts that have failed delay this move.
+        // The callers of the lost member fail in the meantime. So only earlier failed attempts delay this move.
         if (now >= cutMoves.NextAt && BeyondTheCut(current, connected) is { } beyond)
         {
             cutMoves = (Math.Min(cutMoves.Count + 1, MostAttempts), now + (CutTimeout << cutMoves.Count));
@@ -97,7 +122,7 @@ internal sealed class LeaderPlacement(
         BetterLeader? better = InBetterPlace(current, busiest);
         if (better is not null)
         {
-            // Where this member still leads at the next look, the attempt came to nothing.
+            // If this member still leads at the next call, the attempt has failed.
             (movedAt, rests) = (now, true);
         }
 
@@ -105,8 +130,9 @@ internal sealed class LeaderPlacement(
     }
 
     /// <summary>
-    /// The member that this one gave leadership to did not keep it: its disk may be slow, or its settings may differ.
-    /// Each time the next attempt waits twice as long.
+    /// Updates the backoff when this member leads again, or still leads, after a transfer. If that is soon, the other
+    /// member did not keep leadership, perhaps because its disk is slow or its settings differ. The next attempt then
+    /// waits twice as long.
     /// </summary>
     private void NoteReturn(long now)
     {
@@ -143,8 +169,8 @@ internal sealed class LeaderPlacement(
     }
 
     /// <summary>
-    /// A voter that hears everything that this leader hears, and a member that this leader has lost. Where no such voter
-    /// exists, another leader would lose a member, too.
+    /// Returns a voter that hears all members that this leader hears, and also a voter that this leader has lost.
+    /// Returns null if there is none, because any other leader would lose a member too.
     /// </summary>
     private BetterLeader? BeyondTheCut(Configuration current, ulong connected)
     {
@@ -176,7 +202,7 @@ internal sealed class LeaderPlacement(
 
     private BetterLeader? InBetterPlace(Configuration current, string? busiest)
     {
-        // A member that is back gets its vote again soon, perhaps from the very member that would lead.
+        // A suspended member that is back will soon get its vote again, perhaps from the very member that would lead.
         if (current.Members.Any(m => m.Role == MemberRole.Suspended && members.IsWell(m.Id)))
         {
             return null;
@@ -199,7 +225,9 @@ internal sealed class LeaderPlacement(
             : new BetterLeader(best.Id, $"most writes come from {best.Datacenter}, where {best.Name} is");
     }
 
-    /// <summary>The members that this leader hears, as bits by position.</summary>
+    /// <summary>
+    /// Returns the members that are healthy for this leader, as one bit for each position in the configuration.
+    /// </summary>
     private ulong Heard(Configuration current)
     {
         ulong heard = 0;
@@ -211,7 +239,10 @@ internal sealed class LeaderPlacement(
         return heard;
     }
 
-    /// <summary>Smaller is better. A datacenter that is not in the order comes last.</summary>
+    /// <summary>
+    /// Returns the rank of a datacenter as the leader's location, where smaller is better. One that is not preferred
+    /// comes last.
+    /// </summary>
     private int Rank(string datacenter, string? busiest)
     {
         if (Preferred.Count == 0)
@@ -239,7 +270,10 @@ internal sealed class LeaderPlacement(
             ? voter
             : null;
 
-    /// <summary>The datacenter from which two thirds of the writes of a whole window came; null: none, or not yet.</summary>
+    /// <summary>
+    /// Returns the datacenter from which two thirds of the writes came in the window that has just ended. Returns null
+    /// if there is none, or if the window is still running.
+    /// </summary>
     private string? Busiest(Configuration current, IReadOnlyDictionary<MemberId, long> writes, long now)
     {
         if (Preferred.Count > 0 || (windowBegan != long.MinValue && now - windowBegan < DemandWindow))

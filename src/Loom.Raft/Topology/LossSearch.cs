@@ -3,17 +3,21 @@ using Loom.Raft.Quorums;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Finds the smallest losses after which nothing can be committed. A loss is fatal if it takes the majority of a half of
-/// the configuration, or all but one of its datacenters. For each of these there is a worst order in which to lose
-/// things. So only the beginnings of a few orders are tried, each with the quorum that the cluster counts with (E5).
+/// Finds the smallest sets of members or datacenters whose loss is fatal, which means that nothing can be committed any
+/// more.
 /// </summary>
+/// <remarks>
+/// Trying every set is not necessary. A loss is fatal if it takes the majority of one half of the configuration, or all
+/// but one of its datacenters. For each of these there is a worst order in which to lose things. So only the prefixes
+/// of a few orders are tried, each with the same quorum that the consensus core uses (rule E5).
+/// </remarks>
 internal sealed class LossSearch
 {
     private readonly CommitQuorum quorum;
     private readonly MemberId[][] halves;
     private readonly IReadOnlyList<Datacenter> datacenters;
 
-    /// <param name="configuration">The configuration, joint or not.</param>
+    /// <summary>Prepares the search for a configuration, which may be joint.</summary>
     public LossSearch(Configuration configuration)
     {
         quorum = new CommitQuorum(configuration);
@@ -30,25 +34,31 @@ internal sealed class LossSearch
         datacenters = Datacenters.Of(configuration);
     }
 
-    /// <summary>Whether the voters that are left elect and commit.</summary>
+    /// <summary>Returns whether the remaining voters can elect a leader and commit.</summary>
     public bool Survives(IEnumerable<MemberId> lost) => quorum.IsReachedWithout(lost);
 
-    /// <summary>A smallest set of further voters whose loss is fatal, sorted by id. Empty: too many are lost already.</summary>
+    /// <summary>
+    /// Returns a smallest set of further voters whose loss is fatal, sorted by id. It is empty if too many are already
+    /// lost.
+    /// </summary>
     public MemberId[] FatalMembers(IReadOnlyCollection<MemberId> lost) =>
         [.. Shortest(halves.SelectMany(half => MemberOrders(half, lost)), voter => [voter], lost).Order()];
 
     /// <summary>
-    /// A smallest set of further datacenters whose loss is fatal, sorted by name. Empty: too many members are lost
-    /// already.
+    /// Returns a smallest set of further datacenters whose loss is fatal, sorted by name. It is empty if too many
+    /// members are already lost.
     /// </summary>
     public string[] FatalDatacenters(IReadOnlyCollection<MemberId> lost) =>
         NamesOf(Shortest(halves.Select(half => LargestFirst(half, lost)), IdsOf, lost));
 
-    /// <summary>So many datacenters, and the fewest members beside them, whose loss is fatal.</summary>
+    /// <summary>
+    /// Returns a fatal loss of <paramref name="count"/> datacenters together with the fewest further members.
+    /// </summary>
     public Loss FatalAfterDatacenters(int count, IReadOnlyCollection<MemberId> lost) =>
         halves
             .Select(half => LargestFirst(half, lost))
-            // Where a write needs two datacenters, it is worst that only the largest one and small ones are left.
+            // If a write needs two datacenters, the worst case may be that only the largest one and small ones are
+            // left.
             .SelectMany(order =>
                 (Datacenter[][])
                     [
@@ -60,23 +70,29 @@ internal sealed class LossSearch
             .Select(gone => new Loss(NamesOf(gone), FatalMembers([.. lost, .. gone.SelectMany(IdsOf)])))
             .MinBy(loss => loss.Members.Count)!;
 
-    /// <summary>Any order takes the majority. To leave one datacenter alone, the voters of the largest one go last.</summary>
+    /// <summary>
+    /// Returns the orders in which to lose the voters of one half. Any order takes the majority equally soon. To leave
+    /// only one datacenter soonest, the voters of the largest one go last.
+    /// </summary>
     private MemberId[][] MemberOrders(MemberId[] half, IReadOnlyCollection<MemberId> lost)
     {
         MemberId[] left = [.. half.Except(lost)];
         MemberId[] largest = [.. LargestFirst(half, lost).Take(1).SelectMany(IdsOf)];
-        // A voter that leaves has no known place, and never counts as a second datacenter.
+        // A leaving voter has no known datacenter, and never counts as a second one.
         return [left, [.. left.OrderBy(voter => largest.Contains(voter) || quorum.Configuration.Find(voter) is null)]];
     }
 
-    /// <summary>By the voters of this half that are left in them. Equal ones keep the order of their names.</summary>
+    /// <summary>
+    /// Returns the datacenters, sorted by how many voters of this half are left in them, the largest first. Equal ones
+    /// keep the order of their names.
+    /// </summary>
     private Datacenter[] LargestFirst(MemberId[] half, IReadOnlyCollection<MemberId> lost)
     {
         MemberId[] left = [.. half.Except(lost)];
         return [.. datacenters.OrderByDescending(datacenter => IdsOf(datacenter).Count(left.Contains))];
     }
 
-    /// <summary>The shortest beginning of any of the orders whose loss is fatal.</summary>
+    /// <summary>Returns the shortest prefix of any of the orders whose loss is fatal.</summary>
     private T[] Shortest<T>(
         IEnumerable<T[]> orders,
         Func<T, IEnumerable<MemberId>> membersOf,

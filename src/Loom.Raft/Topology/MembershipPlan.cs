@@ -4,24 +4,29 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>What becomes of a change: the configuration that it leads to, or why it is refused.</summary>
-/// <param name="Wanted">The members as they are to be; equal to the present ones where nothing is left to do. Null:
-/// refused.</param>
-/// <param name="Refusal">Why.</param>
-/// <param name="Reason">The same in a sentence that names the member and the way out.</param>
+/// <summary>
+/// The result of planning a change: the configuration to which it leads, or the reason why it is refused.
+/// </summary>
+/// <param name="Wanted">The configuration after the change, or null if the change is refused. It equals the present one
+/// if nothing is left to do.</param>
+/// <param name="Refusal">The kind of refusal, if the change is refused.</param>
+/// <param name="Reason">The refusal as a sentence, which names the member and the remedy.</param>
 internal readonly record struct PlannedChange(Configuration? Wanted, MembershipRefusal Refusal, string Reason)
 {
-    /// <summary>The caller's reason for a change after which less may be lost; null: no such change.</summary>
+    /// <summary>The caller's reason for accepting the risk of this change, or null if the change has no risk.</summary>
     public string? AcceptedRisk { get; init; }
 
     public static PlannedChange To(Configuration wanted) => new(wanted, default, "");
 
     public static PlannedChange Refused(MembershipRefusal refusal, string reason) => new(null, refusal, reason);
 
-    /// <summary>The same, or its refusal because less could be lost afterwards (E7).</summary>
+    /// <summary>
+    /// Returns this change if it is safe, or a refusal if the cluster would survive fewer failures afterwards (rule
+    /// E7), or if one datacenter could then acknowledge writes alone (rule E10).
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="missing">Members that cannot be counted on now.</param>
-    /// <param name="acceptRisk">The caller's reason for it, or null.</param>
+    /// <param name="missing">The members on which the leader cannot rely now.</param>
+    /// <param name="acceptRisk">The caller's reason for accepting such a risk, or null.</param>
     public PlannedChange Prove(Configuration current, IReadOnlyCollection<MemberId> missing, string? acceptRisk)
     {
         if (Wanted is null)
@@ -70,27 +75,33 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
 }
 
 /// <summary>
-/// What a <see cref="MembershipChange"/> makes of a configuration (E4). A pure function: the leader calls it with the
-/// configuration in force and with what it knows of the members. A step that is done already changes nothing, so a
-/// caller that did not hear the outcome asks again.
+/// Computes the configuration to which a <see cref="MembershipChange"/> leads, or the reason to refuse it (rule E4).
 /// </summary>
-/// <param name="current">The configuration in force; it is not joint.</param>
-/// <param name="isInStep">Whether a member holds nearly all of the leader's log.</param>
+/// <remarks>
+/// The result depends only on the arguments: the leader passes the configuration in force, and what it knows of the
+/// members. A step that is already done changes nothing, so a caller that did not hear the outcome can retry.
+/// </remarks>
+/// <param name="current">The configuration in force. It is not joint.</param>
+/// <param name="isInStep">Returns whether a member holds nearly all of the leader's log.</param>
 internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool> isInStep)
 {
-    // Every greeting carries all members, and a member without a connection cannot be mended any more.
+    // Names and URLs are bounded, because every handshake carries all members, and a member that cannot connect can no
+    // longer be fixed.
     private const int MaxName = 128;
     private const int MaxUrls = 8;
     private const int MaxUrl = 512;
 
     private readonly SortedDictionary<MemberId, Member> members = new(current.Members.ToDictionary(m => m.Id));
 
-    /// <summary>Whether no member has heard this one for a while. By default all members count as alive.</summary>
+    /// <summary>
+    /// A function that returns whether no member has heard the given one for a while. By default all members count as
+    /// alive.
+    /// </summary>
     public Func<MemberId, bool> IsDead { get; init; } = static _ => false;
 
     /// <summary>
-    /// The refusal of a change that names a member which the cluster does not have; null: it has all of them. Asked
-    /// once, at the beginning: later a member may be missing because this very change has removed it.
+    /// Returns a refusal if the change names a member that the cluster does not have, and otherwise null. It is called
+    /// only once, at the start, because later a member may be absent since this very change has removed it.
     /// </summary>
     public static PlannedChange? UnknownOf(Configuration current, MembershipChange change) =>
         change.Steps.FirstOrDefault(step => step.Kind != MemberStepKind.Add && current.Find(step.Id) is null)
@@ -98,7 +109,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             ? NotFound(step.Id)
             : null;
 
-    /// <summary>The configuration that the change leads to, or the first refusal.</summary>
+    /// <summary>Returns the configuration to which the change leads, or the first refusal.</summary>
     public PlannedChange Apply(MembershipChange change)
     {
         if (change is { Setting: (string name, string value), Steps.Count: 0 })
@@ -111,7 +122,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             return PlannedChange.Refused(MembershipRefusal.Invalid, error);
         }
 
-        // Who leaves goes first: a new member may have the name and the address of one that leaves.
+        // Removals go first, because a new member may take the name and the address of one that leaves.
         foreach (MemberStep step in change.Steps.OrderBy(step => step.Kind != MemberStepKind.Remove))
         {
             if (Take(step) is { } refused)
@@ -197,7 +208,10 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         return null;
     }
 
-    /// <summary>A dead member at the new one's address is removed in the same change, so it cannot come back (E15).</summary>
+    /// <summary>
+    /// Removes each dead member that has one of the new member's addresses, in the same change, so that it cannot come
+    /// back (rule E15). Returns a refusal if such a member must keep its address.
+    /// </summary>
     private PlannedChange? TakeAddresses(MemberStep step)
     {
         foreach (Member holder in members.Values.Where(m => m.PeerUrls.Intersect(step.PeerUrls).Any()).ToArray())
@@ -233,12 +247,13 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
 
         if (member.Role == MemberRole.Voter)
         {
-            // A stand-in keeps its vote for good.
+            // Promoting a stand-in makes its vote permanent.
             members[id] = member with { IsStandIn = false };
             return null;
         }
 
-        // A voter counts from the first entry on. One that must copy first would hold up every write meanwhile.
+        // A voter counts for the quorum at once. One that still had to copy the log would hold up every write
+        // meanwhile.
         if (member.Incarnation == 0 || !isInStep(id))
         {
             return PlannedChange.Refused(
@@ -318,7 +333,10 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         return null;
     }
 
-    /// <summary>A URL that no member can dial would end every member that reads it in its log.</summary>
+    /// <summary>
+    /// Returns whether a peer URL is well formed. A URL that cannot be dialled would stop every member that reads it in
+    /// its log.
+    /// </summary>
     private static bool CanBeDialled(string url) =>
         url.Length <= MaxUrl
         && Uri.TryCreate(url, UriKind.Absolute, out Uri? uri)

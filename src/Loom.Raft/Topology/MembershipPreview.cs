@@ -3,18 +3,21 @@ using Loom.Raft.Topology;
 
 namespace Loom.Raft;
 
-/// <summary>What a change of the members would lead to. Nothing is changed.</summary>
-/// <param name="Configuration">The members then. New ones that are to vote are still joining.</param>
-/// <param name="Placement">What could be lost then, in words for people.</param>
+/// <summary>The result of a dry run of a change of the members. The cluster itself is not changed.</summary>
+/// <param name="Configuration">The configuration after the change. New members that are going to vote still have the
+/// role Joining.</param>
+/// <param name="Placement">A sentence that says which failures the cluster would survive after the change.</param>
 public sealed record MembershipPreview(Configuration Configuration, string Placement)
 {
-    /// <summary>Checks a change as the leader would, by what one member knows.</summary>
+    /// <summary>
+    /// Checks a change as the leader would, but by the knowledge of any one member, and returns its result.
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="change">The change.</param>
-    /// <param name="status">What that member knows of the others. Only the leader knows who is in step; elsewhere every
-    /// member counts as in step.</param>
+    /// <param name="change">The change to check.</param>
+    /// <param name="status">The status of that member, which says what it knows of the others. Only the leader knows
+    /// which members have caught up, so with another member's status all count as caught up.</param>
     /// <exception cref="MembershipRefusedException">The cluster would refuse the change.</exception>
-    /// <exception cref="RaftException">NoQuorum: that member hears no leader.</exception>
+    /// <exception cref="RaftException">That member hears no leader. The code is NoQuorum.</exception>
     public static MembershipPreview Of(Configuration current, MembershipChange change, RaftNodeStatus status)
     {
         ArgumentNullException.ThrowIfNull(current);
@@ -34,7 +37,8 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
             );
         }
 
-        // Of today's voters the leader knows more than a member that has lost its own connection.
+        // A follower that has lost its own connection to a voter does not count it as missing, because the leader knows
+        // better.
         MemberId[] missing =
         [
             .. status.MissingMembers,
@@ -53,7 +57,7 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
             ? new MembershipPreview(wanted, FurtherLosses.Sentence(wanted, missing, noQuorum: false, status.CutLinks))
             : throw new MembershipRefusedException(planned.Refusal, planned.Reason);
 
-        // Only the leader knows for how long.
+        // Only the leader knows how long a member has been silent, so the preview leaves that condition out.
         bool IsDead(MemberId id) => missing.Contains(id) && status.Peers.Any(p => p.Id == id && !p.Connected);
 
         int LevelOf(MemberId id) =>

@@ -2,21 +2,21 @@ using Loom.Raft.Topology;
 
 namespace Loom.Raft;
 
-/// <summary>A question about what a cluster may lose, and its result.</summary>
-/// <param name="Question">Such as: Can any one datacenter be lost?</param>
-/// <param name="IsYes">The response.</param>
-/// <param name="Because">Where the result is no, a counter-example; else empty.</param>
+/// <summary>A question about which failures a cluster survives, and its answer.</summary>
+/// <param name="Question">The question, such as "Can any one datacenter be lost?"</param>
+/// <param name="IsYes">True if the answer is yes.</param>
+/// <param name="Because">A counter-example if the answer is no, and otherwise an empty text.</param>
 internal sealed record PlacementCheck(string Question, bool IsYes, string Because)
 {
-    /// <summary>The question and its result in one line.</summary>
+    /// <summary>Returns the question and its answer in one line.</summary>
     public override string ToString() => IsYes ? $"{Question} Yes." : $"{Question} No: {Because}.";
 
     /// <summary>
-    /// May any one datacenter be lost, and one more member after that? Where no datacenter may be lost, the second
-    /// question is whether any one member may.
+    /// Returns two checks: whether any one datacenter may be lost, and whether one more member may be lost after that.
+    /// If no datacenter may be lost, the second check is whether any one member may.
     /// </summary>
-    /// <param name="configuration">The configuration.</param>
-    /// <param name="missing">Members that cannot be counted on already.</param>
+    /// <param name="configuration">The configuration to check.</param>
+    /// <param name="missing">The members that are already unavailable.</param>
     internal static IReadOnlyList<PlacementCheck> Of(
         Configuration configuration,
         params IReadOnlyCollection<MemberId> missing

@@ -4,12 +4,16 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// The smallest change after which any one datacenter may be lost: fewest new members first, then fewest changes of
-/// roles. Any one datacenter may be lost when none has more than c voters and there are 2c + 1 or more. So each c is
-/// tried: datacenters with more voters make some of them standbys, and what is then missing is promoted or added.
+/// The smallest change after which a planned cluster survives the loss of any one datacenter. It has the fewest new
+/// members, and among those the fewest changes of roles.
 /// </summary>
-/// <param name="Steps">What to do, as orders.</param>
-/// <param name="Datacenters">The cluster afterwards.</param>
+/// <remarks>
+/// Any one datacenter may be lost if none has more than c voters, and there are at least 2c + 1 voters in all. So each
+/// c is tried: a datacenter with more voters makes some of them standbys, and the voters that are then missing are
+/// promoted or added.
+/// </remarks>
+/// <param name="Steps">The instructions for the operator, such as "add one voter in west".</param>
+/// <param name="Datacenters">The datacenters after the change.</param>
 internal sealed record PlacementFix(IReadOnlyList<string> Steps, IReadOnlyList<PlannedDatacenter> Datacenters)
 {
     public static PlacementFix Of(IReadOnlyList<PlannedDatacenter> datacenters) =>
@@ -58,10 +62,10 @@ internal sealed record PlacementFix(IReadOnlyList<string> Steps, IReadOnlyList<P
             }
         }
 
-        /// <summary>New members.</summary>
+        /// <summary>The number of new members.</summary>
         public int Added { get; }
 
-        /// <summary>Members that are there and change their role.</summary>
+        /// <summary>The number of existing members that change their role.</summary>
         public int Changed { get; }
 
         public PlacementFix Result()

@@ -4,7 +4,10 @@ using Loom.Raft.Topology;
 
 namespace Loom.Raft;
 
-/// <summary>What a cluster that is being planned could lose, and what would make it able to lose a datacenter.</summary>
+/// <summary>
+/// Evaluates a cluster that is being planned: which failures it would survive, and what would let it survive the loss
+/// of a datacenter.
+/// </summary>
 internal sealed class PlacementPlan
 {
     private readonly PlacementFix? mend;
@@ -20,25 +23,28 @@ internal sealed class PlacementPlan
         }
     }
 
-    /// <summary>Most voters that a plan may have, as a cluster may.</summary>
+    /// <summary>The maximum number of voters in a plan, which is the same as in a real cluster.</summary>
     public static int MaxVoters => ConfigurationLimits.MaxVoters;
 
-    /// <summary>Most members that a plan may have.</summary>
+    /// <summary>The maximum number of members in a plan.</summary>
     public static int MaxMembers => 60;
 
-    /// <summary>What may be lost: any one datacenter, and one more member after that.</summary>
+    /// <summary>The answers to whether any one datacenter may be lost, and one more member after that.</summary>
     public IReadOnlyList<PlacementCheck> Checks { get; }
 
     /// <summary>
-    /// The smallest change after which any one datacenter may be lost, as steps; empty: it may be lost already.
+    /// The steps of the smallest change after which any one datacenter may be lost. The list is empty if the plan
+    /// already allows that.
     /// </summary>
     public IReadOnlyList<string> Steps => mend?.Steps ?? [];
 
-    /// <summary>The cluster after these steps; empty as they are.</summary>
+    /// <summary>The datacenters after the <see cref="Steps"/>. The list is empty if there are no steps.</summary>
     public IReadOnlyList<PlannedDatacenter> Mended => mend?.Datacenters ?? [];
 
-    /// <param name="goal">What a commit must survive.</param>
-    /// <param name="datacenters">At least one, with different names.</param>
+    /// <summary>Evaluates a plan.</summary>
+    /// <param name="goal">Which voters must have an entry on disk before it is committed.</param>
+    /// <param name="datacenters">The planned datacenters. There must be at least one, and their names must
+    /// differ.</param>
     /// <exception cref="ArgumentException">The plan has no voter, or too many members.</exception>
     public static PlacementPlan Of(PlacementGoal goal, IReadOnlyList<PlannedDatacenter> datacenters)
     {
@@ -60,7 +66,8 @@ internal sealed class PlacementPlan
     }
 
     /// <summary>
-    /// One more member, once standbys stand in for a lost datacenter (<see cref="Autopilot"/>).
+    /// Checks whether one more member may be lost after the <see cref="Autopilot"/> has moved the votes of a lost
+    /// datacenter to standbys.
     /// </summary>
     private static PlacementCheck AfterRepair(Configuration configuration)
     {
@@ -101,7 +108,9 @@ internal sealed class PlacementPlan
         return configuration;
     }
 
-    /// <summary>Members are named by their datacenter: east1, east2 ….</summary>
+    /// <summary>
+    /// Returns a configuration for the plan. Its members are named after their datacenter: east1, east2 and so on.
+    /// </summary>
     internal static Configuration ConfigurationOf(PlacementGoal goal, IReadOnlyList<PlannedDatacenter> datacenters)
     {
         List<Member> members = [];

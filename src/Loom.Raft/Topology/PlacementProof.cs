@@ -1,19 +1,20 @@
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// What may be lost of a configuration while it still elects and commits (E5).
-/// Standbys and learners may always be lost: they do not count.
+/// Says how many members and datacenters a configuration can lose while it still elects and commits, with
+/// counter-examples for one more (rule E5). Standbys and learners may always be lost, because they count for no quorum.
 /// </summary>
-/// <param name="AnyMembers">Any so many members may be lost, wherever they stand; -1: too many are lost
-/// already.</param>
-/// <param name="AnyDatacenters">Any so many whole datacenters may be lost; -1 as above.</param>
-/// <param name="FurtherMembers">After the loss of any <paramref name="AnyDatacenters"/> datacenters, any so many
-/// further members may be lost.</param>
-/// <param name="FatalMembers">The counter-example: a smallest set of members without which nothing can be committed,
-/// sorted by id.</param>
-/// <param name="FatalDatacenters">The same by datacenter, sorted by name.</param>
-/// <param name="FatalAfter">A counter-example to one member more than <paramref name="FurtherMembers"/>; null: not even
-/// one datacenter may be lost.</param>
+/// <param name="AnyMembers">How many members may be lost, whichever they are. It is -1 if too many are already
+/// lost.</param>
+/// <param name="AnyDatacenters">How many whole datacenters may be lost, whichever they are. It is -1 if too many
+/// members are already lost.</param>
+/// <param name="FurtherMembers">How many further members may be lost after the loss of any
+/// <paramref name="AnyDatacenters"/> datacenters.</param>
+/// <param name="FatalMembers">A smallest set of members without which nothing can be committed, sorted by id.</param>
+/// <param name="FatalDatacenters">A smallest set of datacenters without which nothing can be committed, sorted by
+/// name.</param>
+/// <param name="FatalAfter">A fatal loss of <paramref name="AnyDatacenters"/> datacenters and one member more than
+/// <paramref name="FurtherMembers"/>. It is null if not even one datacenter may be lost.</param>
 internal sealed record PlacementProof(
     int AnyMembers,
     int AnyDatacenters,
@@ -23,8 +24,9 @@ internal sealed record PlacementProof(
     Loss? FatalAfter
 )
 {
-    /// <param name="configuration">The configuration, joint or not.</param>
-    /// <param name="lost">Members that cannot be counted on already.</param>
+    /// <summary>Computes which losses a configuration survives.</summary>
+    /// <param name="configuration">The configuration, which may be joint.</param>
+    /// <param name="lost">The members that are already unavailable.</param>
     public static PlacementProof Of(Configuration configuration, params IReadOnlyCollection<MemberId> lost)
     {
         LossSearch losses = new(configuration);
@@ -44,10 +46,11 @@ internal sealed record PlacementProof(
     public bool ToleratesLessThan(PlacementProof other) => Rank.CompareTo(other.Rank) < 0;
 
     /// <summary>
-    /// Greater where more may be lost: datacenters count first, then members after them, then members alone (E7).
+    /// A value by which proofs are compared. It is greater if more may be lost: datacenters count first, then further
+    /// members after those, and then members alone (rule E7).
     /// </summary>
     public (int, int, int) Rank => (AnyDatacenters, FurtherMembers, AnyMembers);
 }
 
-/// <summary>Whole datacenters, and members beside them.</summary>
+/// <summary>A set of failures: whole datacenters, and single members in addition.</summary>
 internal sealed record Loss(IReadOnlyList<string> Datacenters, IReadOnlyList<MemberId> Members);

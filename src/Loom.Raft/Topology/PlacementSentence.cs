@@ -1,7 +1,8 @@
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Says in one sentence what may be lost. Where each member stands alone in its datacenter, people think of members.
+/// Says in one sentence for the operator which failures a configuration survives. If the members name no datacenters,
+/// the sentence speaks of members, because that is how people think of such a cluster.
 /// </summary>
 internal static class PlacementSentence
 {
@@ -20,7 +21,9 @@ internal static class PlacementSentence
         "ten",
     ];
 
-    /// <summary>What may be lost while all members are well.</summary>
+    /// <summary>
+    /// Returns the sentence for a cluster in which all members are up, such as "You can lose any one datacenter."
+    /// </summary>
     public static string Of(Configuration configuration)
     {
         PlacementProof proof = PlacementProof.Of(configuration);
@@ -35,7 +38,7 @@ internal static class PlacementSentence
 
         if (byMember)
         {
-            // A member that names no datacenter stands in one of its own name.
+            // A member that names no datacenter counts as alone in a datacenter of its own name.
             bool namesNone = configuration.Members.All(m => m.Datacenter == m.Name);
             return $"You can lose any {Count(members, namesNone ? "member" : "datacenter")}.";
         }
@@ -64,7 +67,7 @@ internal static class PlacementSentence
 
         if (fatalMembers.Count == 0)
         {
-            // Fatal although nothing is lost: only the datacenter rule does that.
+            // Writes fail although nothing is lost. Only the goal of two datacenters can cause that.
             return "commits need two datacenters, and all voters stand in one";
         }
 

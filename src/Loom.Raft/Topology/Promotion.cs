@@ -4,22 +4,27 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// How a new member becomes a voter (E4): once it holds nearly all of the leader's log. Members that join together are
-/// promoted together where they can be. From one voter to three, a stop at two would need both for every write.
-/// A pure function of what the leader sees.
+/// Decides when the leader makes a joining member a voter, which is once it holds nearly all of the leader's log (rule
+/// E4).
 /// </summary>
+/// <remarks>
+/// Members that join together are promoted together if possible. A cluster that grows from one voter to three should
+/// not stop at two, because it would then need both for every write. The result depends only on the arguments.
+/// </remarks>
 internal static class Promotion
 {
-    /// <summary>So long a member that is ready waits for others that join with it, in ns.</summary>
+    /// <summary>How long a member that is ready waits for the others that join with it, in nanoseconds.</summary>
     public const long Timeout = 30_000_000_000;
 
-    /// <summary>What to propose now, or null.</summary>
+    /// <summary>Returns the promotion to propose now, or null.</summary>
     /// <param name="at">The configuration in force.</param>
     /// <param name="peers">What the leader knows of the other members.</param>
-    /// <param name="lastIndex">The end of the leader's log.</param>
-    /// <param name="readySince">Since when some joining member has been ready; none is: the present.</param>
-    /// <param name="electionTimeout">A member that is unheard for so long is not promoted, in ns.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="lastIndex">The last index of the leader's log.</param>
+    /// <param name="readySince">The time since which some joining member has been ready, or the current time if none
+    /// is.</param>
+    /// <param name="electionTimeout">The election timeout, in nanoseconds. A member that has been silent for that long
+    /// is not promoted.</param>
+    /// <param name="now">The current time.</param>
     public static ProposedChange? Next(
         ConfigurationAt at,
         IReadOnlyList<PeerView> peers,
@@ -51,7 +56,10 @@ internal static class Promotion
         bool IsEven(int more) => (current.Voters.Count() + more) % 2 == 0;
     }
 
-    /// <summary>Why a joining member does not become a voter by itself, for people; null: there is no such member.</summary>
+    /// <summary>
+    /// Returns a text for the operator that says why a joining member will not become a voter automatically, or null if
+    /// there is no such member.
+    /// </summary>
     public static string? WhyHeldBack(Configuration current)
     {
         Member[] joining = [.. current.Members.Where(m => m is { Role: MemberRole.Joining, Datacenter.Length: > 0 })];
@@ -61,7 +69,10 @@ internal static class Promotion
             : null;
     }
 
-    /// <summary>Those of the members whose votes leave each write in two datacenters (E10).</summary>
+    /// <summary>
+    /// Returns those of the ready members that can get a vote without letting one datacenter acknowledge writes alone
+    /// (rule E10).
+    /// </summary>
     private static MemberId[] Allowed(Configuration current, MemberId[] ready)
     {
         return ready.Length > 0 && QuorumSpread.LostTo(current, Promoted(current, ready)) is { } sole
@@ -76,9 +87,9 @@ internal static class Promotion
         };
 
     /// <summary>
-    /// Joining members that could vote now: heard, pinned to one data directory, named, and nearly up to date. Each
-    /// knows that it is pinned, because before that it gives no vote (E1): made a voter too early, it could leave the
-    /// cluster without a leader for ever.
+    /// Returns the joining members that could vote now: they are heard, pinned to one data directory, named, and nearly
+    /// up to date. Each must also know that it is pinned, because until then it gives no vote (rule E1). A member that
+    /// became a voter earlier could leave the cluster without a leader forever.
     /// </summary>
     public static IEnumerable<MemberId> Ready(
         ConfigurationAt at,
@@ -103,7 +114,7 @@ internal static class Promotion
             );
     }
 
-    /// <summary>Its disk holds the configuration in force.</summary>
+    /// <summary>Returns whether the peer has flushed the configuration entry at this index.</summary>
     public static bool Knows(PeerView peer, long configuration)
     {
         return peer.Match >= configuration;

@@ -1,21 +1,25 @@
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Where a write lies (E10). <see cref="PlacementProof"/> says which members can go on after a loss. This says whether the
-/// loss of one datacenter can take acknowledged writes with it.
+/// Checks whether each acknowledged write is stored in at least two datacenters (rule E10).
+/// <see cref="PlacementProof"/> says whether the cluster can go on after a loss. This class says whether the loss of
+/// one datacenter can destroy acknowledged writes.
 /// </summary>
 internal static class QuorumSpread
 {
     /// <summary>
-    /// The datacenter whose voters could acknowledge writes alone after a change, where none could before; else null.
-    /// Members that name no datacenter are promised nothing about datacenters.
+    /// Returns the datacenter whose voters could acknowledge writes alone after a change, if none could before it, and
+    /// otherwise null. A cluster whose members name no datacenters is promised nothing, and always gets null.
     /// </summary>
     public static string? LostTo(Configuration current, Configuration wanted) =>
         SoleDatacenter(current) is null && current.Members.Any(member => member.Datacenter != member.Name)
             ? SoleDatacenter(wanted)
             : null;
 
-    /// <summary>The datacenter whose voters are a quorum by themselves; null: each write lies in two datacenters.</summary>
+    /// <summary>
+    /// Returns the datacenter whose voters are a quorum by themselves, or null if each write is stored in two
+    /// datacenters.
+    /// </summary>
     public static string? SoleDatacenter(Configuration configuration)
     {
         LossSearch losses = new(configuration);
@@ -28,7 +32,7 @@ internal static class QuorumSpread
             ?.Name;
     }
 
-    /// <summary>What is at stake, for a refusal.</summary>
+    /// <summary>Returns the text for a refusal that explains the risk of a quorum in one datacenter.</summary>
     public static string Risk(string datacenter) =>
         $"the voters of datacenter {datacenter} could acknowledge writes alone, and its loss would take these writes";
 }

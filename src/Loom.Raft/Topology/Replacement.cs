@@ -3,33 +3,40 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>A configuration to propose, and why, in words.</summary>
+/// <summary>A configuration that the leader should propose, with an explanation for the log.</summary>
 internal sealed record ProposedChange(Configuration Configuration, string What);
 
 /// <summary>
-/// How a member that lost its directory comes back (E1): it is taken in as a learner under a new id, catches up, and
-/// takes its predecessor's place, voter or standby. A pure function of what the leader sees;
-/// the core lets one change through at a time (E4). The waits of E7 do not bind it: the role and the datacenter stay
-/// the same, and so does what may be lost.
+/// Decides the steps by which a member that has lost its data directory comes back. It is added as a learner under a
+/// new id, catches up, and then takes the place of its predecessor as a voter or standby (rule E1).
 /// </summary>
+/// <remarks>
+/// The result depends only on the arguments, and the core allows only one change at a time (rule E4). The delays of the
+/// <see cref="Autopilot"/> do not apply, because the role and the datacenter stay the same, and so the cluster survives
+/// the same failures.
+/// </remarks>
 internal static class Replacement
 {
-    /// <summary>A learner that is unheard for so long, while its predecessor is heard again, is given up.</summary>
+    /// <summary>
+    /// How long a learner may be silent, while its predecessor is heard again, before it is removed, in nanoseconds.
+    /// </summary>
     public const long LearnerTimeout = 60_000_000_000;
 
     /// <summary>
-    /// Entries that a learner may lack when it takes the place: what is replicated in the time that the change takes.
+    /// The number of entries that a learner may still lack when it takes the place. About that many are replicated in
+    /// the time that the change takes.
     /// </summary>
     public const long CaughtUp = 1_000;
 
-    /// <summary>What to propose now, or null.</summary>
+    /// <summary>Returns the next step of a replacement to propose now, or null.</summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="newcomers">Who waits under a member's name.</param>
+    /// <param name="newcomers">The new directories that wait to replace the member of their name.</param>
     /// <param name="peers">What the leader knows of the other members.</param>
-    /// <param name="self">The leader.</param>
-    /// <param name="lastIndex">The end of its log.</param>
-    /// <param name="silence">The member that had the name before must be unheard for so long.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="self">The leader's id.</param>
+    /// <param name="lastIndex">The last index of the leader's log.</param>
+    /// <param name="silence">How long the member that had the name before must have been silent, in
+    /// nanoseconds.</param>
+    /// <param name="now">The current time.</param>
     public static ProposedChange? Next(
         Configuration current,
         IReadOnlyList<Member> newcomers,
@@ -66,7 +73,7 @@ internal static class Replacement
 
             if (Predecessor(current, newcomer) is { } predecessor)
             {
-                // Two newcomers may have come for the last free place (E11).
+                // Check the limits, because two newcomers may have come for the last free place (rule E11).
                 ProposedChange takeIn = TakeIn(current, newcomer, predecessor);
                 if (IsSilent(predecessor.Id, silence) && ConfigurationLimits.Exceeded(takeIn.Configuration) is null)
                 {
@@ -129,8 +136,8 @@ internal static class Replacement
     }
 
     /// <summary>
-    /// Another learner under the name is one whose directory was emptied again before it had caught up. It is removed
-    /// at once, because no quorum counts a learner.
+    /// Returns the change that adds a newcomer as a learner. If another learner has the same name, its directory was
+    /// emptied again before it had caught up. That learner is removed at once, because it counts for no quorum.
     /// </summary>
     private static ProposedChange TakeIn(Configuration current, Member newcomer, Member predecessor) =>
         new(
@@ -147,8 +154,9 @@ internal static class Replacement
         );
 
     /// <summary>
-    /// The member lost its directory before it was a voter or a standby. No quorum counts it, so the new directory has
-    /// its place at once. A place for which no directory has come yet is none of its: the next one takes its id.
+    /// Returns the change that replaces a member which lost its directory before it became a voter or a standby. It
+    /// counts for no quorum, so the new directory takes its place at once. This is not used for a place that no
+    /// directory has had yet, because the first directory that comes simply takes its id.
     /// </summary>
     private static ProposedChange BeginAgain(Configuration current, Member newcomer, Member copying) =>
         new(
@@ -164,7 +172,9 @@ internal static class Replacement
             $"{newcomer.Name} has come with another data directory before it had caught up: it begins again as {newcomer.Id}, in place of {copying.Id}"
         );
 
-    /// <summary>The member whose place the successor takes: the voter or standby that has the same name.</summary>
+    /// <summary>
+    /// Returns the member whose place the successor takes, which is the voter or standby of the same name, or null.
+    /// </summary>
     private static Member? Predecessor(Configuration current, Member successor) =>
         current.Members.FirstOrDefault(m =>
             m.Name == successor.Name && m.Id != successor.Id && (m.Role == MemberRole.Voter || m.Role.IsStandby())

@@ -3,10 +3,13 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>What the change of one setting makes of a configuration, and whether a new goal or level is safe (E13).</summary>
+/// <summary>
+/// Computes the configuration after a change of one cluster-wide setting, and checks whether a new placement goal or
+/// feature level is safe (rule E13).
+/// </summary>
 internal static class SettingPlan
 {
-    /// <summary>The configuration that has this value, or the refusal.</summary>
+    /// <summary>Returns the configuration in which the setting has this value, or a refusal.</summary>
     public static PlannedChange Apply(Configuration current, string name, string value)
     {
         if (current.WithSetting(name, value) is not { } wanted)
@@ -26,7 +29,8 @@ internal static class SettingPlan
             );
         }
 
-        // While removals are off, no leader notes that a recorded standby is back (E15).
+        // Drop the record of dead standbys. While removals are off, no leader would note that one of them is back (rule
+        // E15).
         if (name is ClusterSettings.RemovalDelay or ClusterSettings.FailoverDelay && value == ClusterSettings.Off)
         {
             wanted = wanted with { Settings = wanted.Settings.Remove(DeadStandbys.Record) };
@@ -40,10 +44,13 @@ internal static class SettingPlan
             );
     }
 
-    /// <summary>The same change, or its refusal because a member may not speak its feature level (0030).</summary>
-    /// <param name="planned">The change.</param>
+    /// <summary>
+    /// Returns the planned change, or a refusal if it raises the feature level beyond what some member may support
+    /// (decision 0030).
+    /// </summary>
+    /// <param name="planned">The planned change.</param>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="levelOf">The newest level that a member speaks; 0: it is not connected.</param>
+    /// <param name="levelOf">Returns the newest level that a member supports, or 0 if it is not connected.</param>
     public static PlannedChange ProveLevel(
         this PlannedChange planned,
         Configuration current,
@@ -55,7 +62,8 @@ internal static class SettingPlan
             return planned;
         }
 
-        // A member that is away may be on its way back to an older version. One that has never come is checked when it comes.
+        // A disconnected member may be in the middle of a downgrade. A member that has never connected is checked when
+        // it does.
         string[] obstacles =
         [
             .. from member in current.Members
@@ -70,11 +78,14 @@ internal static class SettingPlan
             : PlannedChange.Refused(MembershipRefusal.OlderVersion, string.Join("; ", obstacles));
     }
 
-    /// <summary>The change to another goal, or its refusal by E7 or E10.</summary>
+    /// <summary>
+    /// Returns the change to another placement goal, or a refusal if the cluster could not commit it, would survive
+    /// fewer failures (rule E7), or would let one datacenter acknowledge writes alone (rule E10).
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="wanted">The same with another goal.</param>
-    /// <param name="missing">Members that cannot be counted on now.</param>
-    /// <param name="acceptRisk">The caller's reason, or null.</param>
+    /// <param name="wanted">The same configuration with the other goal.</param>
+    /// <param name="missing">The members on which the leader cannot rely now.</param>
+    /// <param name="acceptRisk">The caller's reason for accepting a risk, or null.</param>
     public static PlannedChange ProveGoal(
         Configuration current,
         Configuration wanted,
@@ -82,7 +93,8 @@ internal static class SettingPlan
         string? acceptRisk
     )
     {
-        // The joint step needs two datacenters from its append on. A cluster that cannot commit it cannot take it back.
+        // The joint configuration needs two datacenters as soon as it is appended. A cluster that cannot commit it
+        // cannot undo it either.
         Configuration strict = wanted with { Goal = PlacementGoal.TwoDatacenters };
         if (!FurtherLosses.CanCommit(strict, missing))
         {

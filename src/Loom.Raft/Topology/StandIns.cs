@@ -1,11 +1,15 @@
 namespace Loom.Raft.Topology;
 
-/// <summary>Keeps the marks of the <see cref="Autopilot"/> true when a member gives up its own vote for good.</summary>
+/// <summary>
+/// Keeps the stand-in marks of the <see cref="Autopilot"/> correct when a member gives up its own vote permanently. A
+/// stand-in is a standby that holds a vote only until a failure is over.
+/// </summary>
 internal static class StandIns
 {
     /// <summary>
-    /// For each own vote that the cluster loses, one stand-in keeps its vote for good, one of the same datacenter first.
-    /// Otherwise the autopilot would later leave fewer voters than the operator has seen and agreed to.
+    /// Returns <paramref name="wanted"/> with one stand-in made a permanent voter for each permanent vote that the
+    /// change takes away, preferably one in the same datacenter. Otherwise the autopilot would later leave fewer voters
+    /// than the operator has seen and agreed to.
     /// </summary>
     public static Configuration Settle(Configuration current, Configuration wanted)
     {

@@ -2,28 +2,36 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>Votes that the autopilot takes and gives, in one joint step (E7).</summary>
+/// <summary>
+/// One change in which the autopilot takes votes from some members and gives votes to others, in one joint step (rule
+/// E7).
+/// </summary>
 /// <param name="Current">The configuration in force.</param>
-/// <param name="Demoted">Members that lose their vote.</param>
-/// <param name="Promoted">Members that get one.</param>
-/// <param name="Wanted">The configuration afterwards.</param>
+/// <param name="Demoted">The members that lose their vote.</param>
+/// <param name="Promoted">The members that get a vote.</param>
+/// <param name="Wanted">The configuration after the move.</param>
 internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[] Promoted, Configuration Wanted)
 {
     public bool IsWithinDatacenter => Demoted is [var from] && Promoted is [var to] && from.Datacenter == to.Datacenter;
 
     /// <summary>
-    /// Each write still lies in two datacenters (E10). And once all members are back, a datacenter may be lost as before.
+    /// True if the move keeps each write in two datacenters (rule E10), and the cluster can still lose a datacenter
+    /// once all members are back, provided that it could before.
     /// </summary>
     public bool IsSafe =>
         (QuorumSpread.LostTo(Current, Wanted) is null && (SurvivesDatacenter(Wanted) || !SurvivesDatacenter(Current)));
 
-    /// <summary>It is safe, and with all members well no less may be lost afterwards.</summary>
+    /// <summary>
+    /// True if the move is safe, and the cluster with all members up survives at least the same failures as before.
+    /// </summary>
     public bool IsHarmless => IsSafe && !PlacementProof.Of(Wanted).ToleratesLessThan(PlacementProof.Of(Current));
 
+    /// <summary>Returns the move that takes and gives these votes.</summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="demoted">Members that lose their vote.</param>
-    /// <param name="promoted">Members that get one. A standby is a stand-in from then on.</param>
-    /// <param name="areLost">The demoted members are lost. Each waits for its vote, unless it only stood in.</param>
+    /// <param name="demoted">The members that lose their vote.</param>
+    /// <param name="promoted">The members that get a vote. A standby among them becomes a stand-in.</param>
+    /// <param name="areLost">True if the demoted members have failed. Each then becomes suspended and waits for its
+    /// vote, unless it was only a stand-in.</param>
     public static VoteMove Of(Configuration current, Member[] demoted, Member[] promoted, bool areLost = false)
     {
         return new VoteMove(current, demoted, promoted, current with { Members = [.. current.Members.Select(Moved)] });
@@ -44,11 +52,14 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
             : member;
     }
 
-    /// <summary>The safe move after which most may be lost; null: none lets more be lost than now.</summary>
+    /// <summary>
+    /// Returns the best safe move that repairs a failure, or null if no move lets the cluster survive more failures
+    /// than now. A move within one datacenter comes first, and then the one after which most may be lost.
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="dead">Voters that may lose their vote.</param>
-    /// <param name="standbys">Members that may get one.</param>
-    /// <param name="missing">Members that cannot be counted on now.</param>
+    /// <param name="dead">The voters that may lose their vote.</param>
+    /// <param name="standbys">The members that may get a vote.</param>
+    /// <param name="missing">The members on which the leader cannot rely now.</param>
     public static VoteMove? Repair(
         Configuration current,
         IEnumerable<Member> dead,
@@ -75,13 +86,14 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
                 .FirstOrDefault();
     }
 
-    /// <summary>All ways to choose two of the members.</summary>
+    /// <summary>Returns all ways to choose two of the members.</summary>
     public static IEnumerable<Member[]> Pairs(Member[] members) =>
         members.SelectMany((one, at) => members.Skip(at + 1).Select(other => (Member[])[one, other]));
 
     /// <summary>
-    /// Two more votes, and the lost voter keeps its own: one, one and one become two, two and one. So no datacenter has a
-    /// majority, and the lost one counts again from the moment of its return.
+    /// Returns the moves that give two standbys a vote each, while the failed voter keeps its own. For example, three
+    /// datacenters with one voter each then have two, two and one. So no datacenter has a majority, and the failed
+    /// voter counts again as soon as it returns.
     /// </summary>
     private static IEnumerable<VoteMove> Loans(Configuration current, Member[] candidates) =>
         Pairs(candidates)
@@ -89,8 +101,8 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
             .Where(loan => ConfigurationLimits.Exceeded(loan.Wanted) is null);
 
     /// <summary>
-    /// Standbys of one datacenter and role are equal, and so are datacenters without a voter. So the number of moves
-    /// that are tried does not grow with the number of standbys.
+    /// Returns a few standbys that represent all of them. Standbys of the same datacenter and role are interchangeable,
+    /// and so are datacenters without a voter. So the number of moves to try does not grow with the number of standbys.
     /// </summary>
     private static Member[] Distinct(Configuration current, IEnumerable<Member> standbys) =>
         [

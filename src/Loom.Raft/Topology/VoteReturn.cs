@@ -2,19 +2,25 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>Undoes what the <see cref="Autopilot"/> did for a failure, once all voters are well (E7). Pure.</summary>
-/// <param name="shortDelay">A member that has been well for so long may get a vote, ns.</param>
-/// <param name="members">What the leader sees of the members.</param>
+/// <summary>
+/// Undoes what the <see cref="Autopilot"/> did after a failure, once all voters are healthy: suspended members get
+/// their votes back, and stand-ins become standbys again (rule E7). The result depends only on the arguments.
+/// </summary>
+/// <param name="shortDelay">How long a member must have been healthy before it may get a vote, in nanoseconds.</param>
+/// <param name="members">The health of the members, as the leader sees it.</param>
 internal sealed class VoteReturn(long shortDelay, MemberHealth members)
 {
-    /// <summary>So long a datacenter must be well before votes return for order's sake alone, ns.</summary>
+    /// <summary>
+    /// How long a datacenter must have been healthy before votes return only to restore the original layout, in
+    /// nanoseconds.
+    /// </summary>
     public long Delay { get; } = 10 * shortDelay;
 
-    /// <summary>Stand-ins beyond those that hold the vote of a suspended member.</summary>
+    /// <summary>Returns how many stand-ins there are beyond those that hold the vote of a suspended member.</summary>
     public static int AdditionalVotes(Configuration current) =>
         current.Members.Count(m => m.IsStandIn) - current.Members.Count(m => m.Role == MemberRole.Suspended);
 
-    /// <summary>The next step, or what it waits for; null: nothing can return now.</summary>
+    /// <summary>Returns the next change, or what it is waiting for. Returns null if no vote can return now.</summary>
     public AutopilotAdvice? Next(Configuration current)
     {
         return VotersOf(current).All(m => members.IsWell(m.Id))
@@ -23,8 +29,9 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
     }
 
     /// <summary>
-    /// A datacenter that has lost its vote gets one soon, through any of its members, if more datacenters may be lost
-    /// then. The cluster is at risk until then, so this does not wait for the long delay.
+    /// Returns a change that gives a vote to any member of a datacenter that has lost its vote, if the cluster can then
+    /// lose more datacenters. The cluster is at risk until then, so this does not wait for the long
+    /// <see cref="Delay"/>.
     /// </summary>
     private AutopilotAdvice? RestoreDatacenter(Configuration current)
     {
@@ -84,7 +91,10 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
             );
     }
 
-    /// <summary>The additional votes go two at a time, as they came.</summary>
+    /// <summary>
+    /// Returns the advice to take back the additional votes of stand-ins, two at a time, as they were given. Returns
+    /// null if there are none, or that is not safe.
+    /// </summary>
     private AutopilotAdvice? EndLoan(Configuration current)
     {
         if (AdditionalVotes(current) < 2)
@@ -114,8 +124,9 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
     }
 
     /// <summary>
-    /// A stand-in gives its vote. None may be marked, because an operator has changed the voters.
-    /// Then the voter that is needed least gives its vote, unless an odd number lacks one.
+    /// Returns the move that gives this member a vote, which a stand-in normally gives up. If an operator has changed
+    /// the voters, there may be no stand-in. Then the voter that is needed least gives up its vote, or the vote may
+    /// simply be added if that makes the number of voters odd.
     /// </summary>
     private static VoteMove Return(Configuration current, Member back)
     {
@@ -138,7 +149,9 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
 
     private long Left(long wellFor) => Delay - wellFor;
 
-    /// <summary>Members of it that are still away do not count.</summary>
+    /// <summary>
+    /// Returns how long all members of a datacenter have been healthy. Members that are still down are ignored.
+    /// </summary>
     private long DatacenterWellFor(Configuration current, string datacenter) =>
         current
             .Members.Where(m =>
