@@ -107,7 +107,8 @@ internal sealed class ElectionTimer(CoreState state)
     public void AwaitVotes()
     {
         preVotes = 0;
-        dueAt = state.Now + Doubled(ElectionTime, elections, MaxElectionTime);
+        long max = MaxElectionTime;
+        dueAt = state.Now + Doubled(ElectionTime, elections, max);
         isSticky = true;
         elections++;
     }

@@ -256,7 +256,7 @@ internal sealed class ObserverCore
     {
         reads.FailAll(RaftErrorCode.NewHistory);
         proposer.ConcludeAll(RaftErrorCode.NewHistory);
-(forwarder, proposer) = NewProposer();
+        (forwarder, proposer) = NewProposer();
 
         view = default;
         isBetweenHistories = noQuorum = effects.StatusChanged = true;

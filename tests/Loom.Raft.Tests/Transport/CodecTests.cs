@@ -20,7 +20,8 @@ public sealed class CodecTests
         .. typeof(Message).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(Message)) && !type.IsAbstract),
     ];
 
-    private static readonly Gen<Message> Messages = Gen.Select(Gen.Int[0, Kinds.Length - 1], Gen.Int, (kind, seed) => RandomMessage(Kinds[kind], new Random(seed))
+    private static readonly Gen<Message> Messages = Gen.Select(Gen.Int[0, Kinds.Length - 1], Gen.Int, (kind, seed) =>
+        RandomMessage(Kinds[kind], new Random(seed))
     );
 
     [Test]
