@@ -10,13 +10,15 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class LoomClientEndpointExtensions
 {
     /// <summary>
-    /// Chooses the endpoint of Kestrel on which <c>MapLoom</c> serves this store. It takes gRPC and HTTP/1.1 on one
-    /// port, with or without TLS. Its address is the setting <c>Kestrel:Endpoints:NAME:Url</c>; without that setting the
-    /// host does not start. The member advertises the address, unless <see cref="LoomOptions.AdvertiseClientUrls"/> is set.
+    /// Chooses the endpoint of Kestrel on which <c>MapLoom</c> serves this store. The endpoint takes gRPC and HTTP/1.1
+    /// on one port, with or without TLS. Its address is the setting <c>Kestrel:Endpoints:NAME:Url</c>, without which
+    /// the host does not start. The member advertises that address, unless
+    /// <see cref="LoomOptions.AdvertiseClientUrls"/> is set.
     /// </summary>
-    /// <param name="loom">What <c>AddLoom</c> or <c>AddKeyedLoom</c> returned.</param>
+    /// <param name="loom">The builder that <c>AddLoom</c> or <c>AddKeyedLoom</c> returned.</param>
     /// <param name="endpointName">The name of the endpoint in Kestrel's configuration.</param>
-    /// <exception cref="InvalidOperationException">The store has an endpoint already, or the endpoint has a store.</exception>
+    /// <exception cref="InvalidOperationException">The store has an endpoint already, or the endpoint serves another
+    /// store.</exception>
     public static LoomBuilder AddClientEndpoint(this LoomBuilder loom, string endpointName = "Loom")
     {
         ArgumentNullException.ThrowIfNull(loom);
@@ -26,7 +28,7 @@ public static class LoomClientEndpointExtensions
         loom.Services.AddSingleton(endpoint);
         loom.Services.AddOptions<LoomOptions>(endpoint.Key).PostConfigure<IConfiguration>(endpoint.Advertise);
 
-        // After the application's own settings, which may replace the loader of endpoints.
+        // This runs after the application's own settings, which may replace Kestrel's loader of endpoints.
         loom.Services.AddOptions<KestrelServerOptions>().PostConfigure<IConfiguration>(endpoint.Configure);
         loom.Services.AddKeyedSingleton(endpoint.Key, (provider, _) => new HostedApi(provider, endpoint));
         loom.Services.AddSingleton<IHostedService>(provider => new EndpointService(provider, endpoint));

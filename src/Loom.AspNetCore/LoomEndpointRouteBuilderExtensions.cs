@@ -9,9 +9,9 @@ namespace Microsoft.AspNetCore.Builder;
 public static class LoomEndpointRouteBuilderExtensions
 {
     /// <summary>
-    /// Serves what a node serves: etcd's API as gRPC and JSON, the status for <c>loom</c>, <c>/metrics</c> and the probes.
-    /// It also serves the dashboard at <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>).
-    /// The routes exist only on connections to the endpoint of <c>AddClientEndpoint</c>, where they come before the
+    /// Serves what a node serves: etcd's API as gRPC and JSON, the status for <c>loom</c>, <c>/metrics</c> and the
+    /// probes. It also serves the dashboard at <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>). The
+    /// routes exist only on connections to the endpoint of <c>AddClientEndpoint</c>, where they come before the
     /// application's. Until the store has users, every caller there can read and change all keys.
     /// </summary>
     /// <param name="routes">The application. Clients of gRPC cannot use a group with a prefix.</param>
@@ -32,8 +32,8 @@ public static class LoomEndpointRouteBuilderExtensions
 
     /// <summary>
     /// Serves <c>/livez</c>, <c>/readyz</c>, <c>/lb/read</c>, <c>/lb/write</c> and <c>/lb/leader</c> on all endpoints.
-    /// Each returns 200 or 503. The responses name members and datacenters, and no keys. All but <c>/livez</c> return 503
-    /// from the moment that the host begins to stop.
+    /// Each returns 200 or 503. The responses name members and datacenters, and no keys. All but <c>/livez</c> return
+    /// 503 from the moment that the host begins to stop.
     /// </summary>
     /// <param name="routes">The application, or a group with a prefix.</param>
     /// <param name="storeName">The name given to <c>AddKeyedLoom</c>, or null for the store of <c>AddLoom</c>.</param>

@@ -6,7 +6,10 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;
 
-/// <summary>The calls of <see cref="ILoomAuth"/>, by etcd's service. It knows no session, so no change is sent twice.</summary>
+/// <summary>
+/// Implements <see cref="ILoomAuth"/> with etcd's Auth service. That service has no sessions, so a change whose outcome
+/// is unknown is not retried.
+/// </summary>
 internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
 {
     public Task<AuthStatus> GetStatusAsync(CancellationToken cancellationToken) =>
@@ -46,7 +49,9 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         return new AuthToken { Revision = calls.See(response.Header.Revision), Text = response.Token };
     }
 
-    /// <summary>The server takes the address of the client for the origin.</summary>
+    /// <summary>
+    /// Logs in, and ignores <paramref name="origin"/>, because the server uses the client's address as the origin.
+    /// </summary>
     public Task<AuthToken> AuthenticateAsync(
         string user,
         string password,

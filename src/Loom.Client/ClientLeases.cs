@@ -5,7 +5,9 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;
 
-/// <summary>The calls of <see cref="ILoomLeases"/> through a server. A lease belongs to the cluster, so any server renews it.</summary>
+/// <summary>
+/// Implements <see cref="ILoomLeases"/> through a server. A lease belongs to the cluster, so any server can renew it.
+/// </summary>
 internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
 {
     public Task<LeaseGrant> GrantAsync(
@@ -21,7 +23,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
         CancellationToken cancellationToken
     )
     {
-        // Drawn here, so that each attempt names the same lease.
+        // The client chooses the random id, so that each retry names the same lease.
         Wire.LeaseGrantRequest grant = new()
         {
             ID = id != LeaseId.None ? id.Number : LeaseIds.Draw(),

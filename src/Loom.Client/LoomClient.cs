@@ -14,23 +14,24 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom;
 
 /// <summary>
-/// The store for a program without a replica. It calls one server over gRPC, and takes another when that one fails.
-/// Records, jobs and locks work as on a replica, with the rights of the client's user. Make one for each process.
-/// Safe from any thread.
+/// A store for a program that has no replica of its own. It calls one server over gRPC, and fails over to another when
+/// that one fails. Records, jobs and locks work as on a replica, with the rights of the client's user. The client is
+/// thread-safe, so create one for the whole process.
 /// </summary>
 /// <remarks>
-/// A write is applied once, also when the client repeats it at another server. Each read sees all that the client has written or read before, also a local one.
-/// The client follows its cluster through a restore. Its watches, locks and running calls then end with NewEpoch.
-/// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.
-/// The calls of an operator are on a replica (<c>ILoomReplica</c>), and in the command <c>loom</c>.
+/// <para>A write is applied once, even when the client retries it at another server. Each read, even a local one, sees
+/// all that the client has written or read before.</para>
+/// <para>The client follows its cluster through a restore. Its watches, locks and running calls then end with NewEpoch.
+/// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.</para>
+/// <para>To administer the cluster, use a replica (<c>ILoomReplica</c>) or the command <c>loom</c>.</para>
 /// </remarks>
 public sealed class LoomClient : ILoomStore
 {
     private readonly CallerCalls calls;
 
-    /// <summary>Makes a client. It connects at its first call.</summary>
-    /// <param name="options">Copied. Default null: a node on this machine.</param>
-    /// <exception cref="LoomException">CannotOpen: the options are wrong. The message names all faults.</exception>
+    /// <summary>Creates a client. It connects at its first call.</summary>
+    /// <param name="options">The settings, which are copied. If null, the client calls a node on this machine.</param>
+    /// <exception cref="LoomException">CannotOpen, if the options are wrong. The message lists all faults.</exception>
     public LoomClient(LoomClientOptions? options = null)
     {
         options ??= new LoomClientOptions();
@@ -46,9 +47,10 @@ public sealed class LoomClient : ILoomStore
         calls = new CallerCalls(new ClientCore(new ClientSettings(options)), credentials, isView: false);
     }
 
-    /// <summary>Makes a client with the default options. It connects at its first call.</summary>
-    /// <param name="endpoints">The URLs of some servers, such as <c>http://loom:2379</c>. Separate several with commas.</param>
-    /// <exception cref="LoomException">CannotOpen: one is no address.</exception>
+    /// <summary>Creates a client for these servers, with the default options. It connects at its first call.</summary>
+    /// <param name="endpoints">The URLs of some servers, such as <c>http://loom:2379</c>. Separate several with
+    /// commas.</param>
+    /// <exception cref="LoomException">CannotOpen, if an endpoint is not a valid address.</exception>
     [OverloadResolutionPriority(-1)]
     public LoomClient(string endpoints)
         : this(new LoomClientOptions { Endpoints = LoomClientOptions.Split(endpoints) }) { }
@@ -59,7 +61,10 @@ public sealed class LoomClient : ILoomStore
     /// <inheritdoc/>
     public ILoomLeases Leases => field ??= new ClientLeases(calls);
 
-    /// <summary>Users, roles and tokens. A change is not repeated after a lost response: its outcome is unknown then.</summary>
+    /// <summary>
+    /// Manages users, roles and tokens. If the response to a change is lost, the change is not retried, and fails with
+    /// an unknown outcome.
+    /// </summary>
     public ILoomAuth Auth => field ??= new ClientAuth(calls);
 
     /// <inheritdoc/>
@@ -68,7 +73,7 @@ public sealed class LoomClient : ILoomStore
     /// <inheritdoc/>
     public JsonSerializerOptions? JsonOptions => calls.Core.Settings.JsonOptions;
 
-    /// <summary>For tests, and for calls of other services.</summary>
+    /// <summary>Gives tests, and callers of the server's other gRPC services, access to this client's calls.</summary>
     internal CallerCalls Calls => calls;
 
     object ILoomStore.Shared => calls.Core;
@@ -84,15 +89,15 @@ public sealed class LoomClient : ILoomStore
     ILoomStore ILoomKeys.Unfenced => this;
 
     /// <summary>
-    /// Creates a client, and waits until a server has accepted it. So a wrong address or password fails here, and not at
-    /// the first call as with the constructor.
+    /// Creates a client, and waits until a server has accepted it. So a wrong address or password fails here, and not
+    /// at the first call as with the constructor.
     /// </summary>
-    /// <param name="endpoints">The URLs of some servers, such as <c>http://loom:2379</c>. Separate several with commas.</param>
+    /// <param name="endpoints">The URLs of some servers, such as <c>http://loom:2379</c>. Separate several with
+    /// commas.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
     /// <returns>The client. Keep one for the whole process, and dispose of it at the end.</returns>
-    /// <exception cref="LoomException">
-    /// CannotOpen, if the options are wrong. NoQuorum, if no server responds within the request timeout (15 s by default).
-    /// </exception>
+    /// <exception cref="LoomException">CannotOpen, if the options are wrong. NoQuorum, if no server responds within the
+    /// request timeout (15 s by default).</exception>
     public static Task<LoomClient> ConnectAsync(string endpoints, CancellationToken cancellationToken = default) =>
         ConnectAsync(new LoomClientOptions { Endpoints = LoomClientOptions.Split(endpoints) }, cancellationToken);
 
@@ -341,14 +346,14 @@ public sealed class LoomClient : ILoomStore
     ) => WatchAsync(new WatchQuery(range) { From = from }, cancellationToken);
 
     /// <summary>
-    /// Watches as a replica does: each event once, in order. It goes on at the next server, and waits while there is none.
+    /// Streams the changes of a range of keys, each event once and in order, as a replica does. If the server fails,
+    /// the watch resumes at the next server, and waits while there is none.
     /// </summary>
-    /// <remarks>
-    /// Without a first revision, the client asks its server for one, and its later calls wait for the response. So the
-    /// watch has each change that the client makes or reads after this call. To see all that another process does from now
-    /// on, await <see cref="ReadBarrierAsync"/> and begin after its revision.
-    /// </remarks>
-    /// <exception cref="LoomException">At once: the query can never work. While reading: the first revision was not received.</exception>
+    /// <remarks>If the query has no start revision, the client asks its server for one, and its later calls wait for
+    /// the response. So the watch has each change that this client makes or reads after this call. To see all that
+    /// another process does from now on, await <see cref="ReadBarrierAsync"/> and start after its revision.</remarks>
+    /// <exception cref="LoomException">Thrown at once if the query can never work, and during the enumeration if the
+    /// start revision could not be fetched.</exception>
     public IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default)
     {
         calls.ThrowIfDisposed();
@@ -366,10 +371,11 @@ public sealed class LoomClient : ILoomStore
     }
 
     /// <summary>
-    /// The same client with the token of another caller, or without any rights. The view shares the connection and the
-    /// session, and owns nothing.
+    /// Returns a view of this client that calls with another caller's token, or anonymously. The view shares the
+    /// connection and the session, so it need not be disposed of.
     /// </summary>
-    /// <exception cref="ArgumentException">The identity is a user's name. A server accepts only a token from a client.</exception>
+    /// <exception cref="ArgumentException">The identity is a user's name. A server accepts only a token from a
+    /// client.</exception>
     public ILoomStore As(LoomIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(identity);
@@ -381,7 +387,8 @@ public sealed class LoomClient : ILoomStore
             );
         }
 
-        // Without any token, the call would have the rights of the client's certificate.
+        // Send an invalid token rather than none. Without one, the call would have the rights of the client's
+        // certificate.
         string token = identity.Token is { } text && ClientSettings.IsToken(text) ? text : "none";
         return new LoomClient(new CallerCalls(calls.Core, new Credentials(token), isView: true));
     }
@@ -389,7 +396,7 @@ public sealed class LoomClient : ILoomStore
     /// <summary>Closes the connections. Calls and watches that are under way end with Stopped.</summary>
     public ValueTask DisposeAsync() => calls.IsView ? ValueTask.CompletedTask : calls.Core.DisposeAsync();
 
-    // A client does not know when rights change. The server checks each write all the same.
+    // A client does not learn when rights change, so it reports 0 for them. The server still checks each write.
     (string Name, long Rights)? ILoomStore.FindUser() => calls.Credentials.Token is { } token ? (token, 0) : null;
 
     private static void ThrowIf(RequestError? error)

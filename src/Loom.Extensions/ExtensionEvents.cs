@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Extensions;
 
-/// <summary>Log events of this package (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of this package's log events (docs/reference/logging.md). Do not change an id, because users filter by it.
+/// </summary>
 internal static class ExtensionEvents
 {
     public static readonly EventId EntryNotExtended = new(6001, nameof(EntryNotExtended));

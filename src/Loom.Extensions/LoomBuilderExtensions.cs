@@ -9,20 +9,22 @@ using Microsoft.Extensions.Logging;
 #pragma warning disable IDE0130 // extension methods stand beside AddLoom, so that callers find them
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Puts a store behind interfaces of .NET and of DistributedLock.</summary>
+/// <summary>
+/// Registers a store as the host's distributed cache, or as its lock provider for the DistributedLock library.
+/// </summary>
 public static class LoomBuilderExtensions
 {
     /// <summary>
-    /// Makes this store the host's <see cref="IDistributedCache"/> and <see cref="IBufferDistributedCache"/>. Sessions and
-    /// HybridCache then run on it. What one server sets or removes also leaves the HybridCache memory of the others.
+    /// Makes this store the host's <see cref="IDistributedCache"/> and <see cref="IBufferDistributedCache"/>. Sessions
+    /// and HybridCache then run on it. When one server sets or removes an entry, the other servers drop it from the
+    /// memory of their HybridCache.
     /// </summary>
-    /// <remarks>
-    /// Setting an entry is one write, flushed on a majority of the voters. Key and value must fit
-    /// <c>LoomOptions.MaxRequestBytes</c>. Errors are those of the store: <see cref="LoomException"/>. The clock is
-    /// <see cref="ILoomStore.Time"/>. A <see cref="TimeProvider"/> that the host registers replaces it, except in a store of Loom.Testing.
-    /// </remarks>
-    /// <param name="builder">The store.</param>
-    /// <param name="prefix">Begins the key of each entry, such as <c>cache/</c>. Put nothing else under it.</param>
+    /// <remarks>Setting an entry is one write, flushed on a majority of the voters. Key and value must fit
+    /// <c>LoomOptions.MaxRequestBytes</c>. A call that fails throws the store's <see cref="LoomException"/>. Entries
+    /// expire by <see cref="ILoomStore.Time"/>. A <see cref="TimeProvider"/> that the host registers replaces that
+    /// clock, except in a store of Loom.Testing.</remarks>
+    /// <param name="builder">The builder of the store.</param>
+    /// <param name="prefix">The prefix of each entry's key, such as <c>cache/</c>. Put nothing else under it.</param>
     /// <param name="configure">Changes the settings.</param>
     /// <exception cref="InvalidOperationException">The host has a cache on Loom already.</exception>
     public static LoomBuilder AddDistributedCache(
@@ -65,11 +67,11 @@ public static class LoomBuilderExtensions
     }
 
     /// <summary>
-    /// Makes this store the host's <see cref="IDistributedLockProvider"/>. Ask for
-    /// <see cref="LoomDistributedLockProvider"/> instead to get handles with their fence.
+    /// Makes this store the host's <see cref="IDistributedLockProvider"/>. Inject
+    /// <see cref="LoomDistributedLockProvider"/> instead to get handles that have a fencing token.
     /// </summary>
-    /// <param name="builder">The store.</param>
-    /// <param name="prefix">Begins the keys of each lock.</param>
+    /// <param name="builder">The builder of the store.</param>
+    /// <param name="prefix">The prefix of each lock's keys.</param>
     /// <param name="configure">Changes the settings, such as the time to live (15 s).</param>
     public static LoomBuilder AddDistributedLocks(
         this LoomBuilder builder,
@@ -92,7 +94,10 @@ public static class LoomBuilderExtensions
         return builder;
     }
 
-    /// <summary>A host's own clock counts, except beside the store of a test: the leases end by the clock of that store.</summary>
+    /// <summary>
+    /// Returns the clock of the cache, which is the host's own <see cref="TimeProvider"/> if it has one. A test store's
+    /// clock always wins, because the leases expire by that clock.
+    /// </summary>
     private static TimeProvider ClockOf(ILoomStore store, IServiceProvider provider) =>
         provider.GetService<TimeProvider>() is { } own
         && own != TimeProvider.System

@@ -11,13 +11,15 @@ namespace Microsoft.AspNetCore.DataProtection;
 public static class LoomDataProtectionExtensions
 {
     /// <summary>
-    /// All servers share one key ring, so each accepts the cookies and tokens of the others. A new key is flushed on a
-    /// majority of the voters before it is used. Without a quorum, a server reads the keys that its own replica has.
+    /// Stores the key ring in Loom, so that all servers share it and accept each other's cookies and tokens. A new key
+    /// is flushed on a majority of the voters before it is used. Without a quorum, a server reads the keys that its own
+    /// replica has.
     /// </summary>
-    /// <remarks>The keys are not encrypted, unless you add <c>ProtectKeysWithCertificate</c>. Backups hold them too.</remarks>
-    /// <param name="builder">What <c>AddDataProtection</c> returns.</param>
-    /// <param name="prefix">Begins the key of each element of the ring. Put nothing else under it.</param>
-    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>. Default null: the store of <c>AddLoom</c>.</param>
+    /// <remarks>The keys are not encrypted, unless you add <c>ProtectKeysWithCertificate</c>. Backups hold them
+    /// too.</remarks>
+    /// <param name="builder">The builder that <c>AddDataProtection</c> returns.</param>
+    /// <param name="prefix">The prefix of the store's keys that hold the ring. Put nothing else under it.</param>
+    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>, or null for the store of <c>AddLoom</c>.</param>
     public static IDataProtectionBuilder PersistKeysToLoom(
         this IDataProtectionBuilder builder,
         string prefix = "data-protection/",

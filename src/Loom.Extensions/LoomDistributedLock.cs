@@ -4,23 +4,24 @@ using Medallion.Threading;
 namespace Loom.Extensions;
 
 /// <summary>
-/// A <see cref="LoomLock"/> as DistributedLock's interface. Waiters get it in the order in which they asked. It is not
-/// re-entrant. Safe from any thread.
+/// Adapts a <see cref="LoomLock"/> to the interface of the DistributedLock library. Waiters get the lock in the order
+/// in which they asked. It is not re-entrant. This class is thread-safe.
 /// </summary>
-/// <remarks>
-/// A timeout limits the wait for other holders: zero or more, up to 24 days, or <see cref="Timeout.InfiniteTimeSpan"/>. A
-/// cluster that cannot be reached is not a lock that is held: the call throws <see cref="LoomException"/> then.
-/// </remarks>
+/// <remarks>A timeout limits the wait for other holders. It is from zero to 24 days, or
+/// <see cref="Timeout.InfiniteTimeSpan"/>. If the cluster cannot be reached, a call throws <see cref="LoomException"/>,
+/// and does not report the lock as held.</remarks>
 public sealed class LoomDistributedLock : IDistributedLock
 {
     private readonly LoomLock inner;
 
     internal LoomDistributedLock(string name, LoomLock inner) => (Name, this.inner) = (name, inner);
 
-    /// <summary>The name, as the caller wrote it.</summary>
+    /// <summary>
+    /// The name of the lock, as it was passed to <see cref="LoomDistributedLockProvider.CreateLock"/>.
+    /// </summary>
     public string Name { get; }
 
-    /// <summary>Gets the lock, or returns null when the timeout has passed. By default it does not wait.</summary>
+    /// <summary>Acquires the lock, or returns null when the timeout has passed. By default it does not wait.</summary>
     public async ValueTask<LoomDistributedLockHandle?> TryAcquireAsync(
         TimeSpan timeout = default,
         CancellationToken cancellationToken = default
@@ -40,8 +41,9 @@ public sealed class LoomDistributedLock : IDistributedLock
         return hold is null ? null : new LoomDistributedLockHandle(hold);
     }
 
-    /// <summary>Gets the lock. By default it waits until the caller cancels.</summary>
-    /// <exception cref="TimeoutException">The timeout has passed. No claim is left.</exception>
+    /// <summary>Acquires the lock. By default it waits until the lock is free or the caller cancels.</summary>
+    /// <exception cref="TimeoutException">The timeout has passed. The caller is no longer among the
+    /// waiters.</exception>
     public async ValueTask<LoomDistributedLockHandle> AcquireAsync(
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default
@@ -51,14 +53,18 @@ public sealed class LoomDistributedLock : IDistributedLock
             $"The lock '{Name}' was held by another caller for all of {timeout}. Try again, or wait longer."
         );
 
-    /// <summary>As <see cref="TryAcquireAsync"/>, and blocks the thread.</summary>
+    /// <summary>
+    /// Acquires the lock, or returns null when the timeout has passed. It is the blocking form of
+    /// <see cref="TryAcquireAsync"/>.
+    /// </summary>
     public LoomDistributedLockHandle? TryAcquire(
         TimeSpan timeout = default,
         CancellationToken cancellationToken = default
     ) => Block(() => TryAcquireAsync(timeout, cancellationToken));
 
-    /// <summary>As <see cref="AcquireAsync"/>, and blocks the thread.</summary>
-    /// <exception cref="TimeoutException">The timeout has passed. No claim is left.</exception>
+    /// <summary>Acquires the lock. It is the blocking form of <see cref="AcquireAsync"/>.</summary>
+    /// <exception cref="TimeoutException">The timeout has passed. The caller is no longer among the
+    /// waiters.</exception>
     public LoomDistributedLockHandle Acquire(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Block(() => AcquireAsync(timeout, cancellationToken));
 
@@ -82,6 +88,6 @@ public sealed class LoomDistributedLock : IDistributedLock
         CancellationToken cancellationToken
     ) => await AcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
 
-    // On the thread pool: the blocked thread may be the only one of its synchronization context.
+    // The call runs on the thread pool, because the blocked thread may be the only one of its synchronization context.
     private static T Block<T>(Func<ValueTask<T>> call) => Task.Run(() => call().AsTask()).GetAwaiter().GetResult();
 }

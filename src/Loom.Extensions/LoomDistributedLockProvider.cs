@@ -2,17 +2,17 @@ using Medallion.Threading;
 
 namespace Loom.Extensions;
 
-/// <summary>Makes locks of DistributedLock on a store. Safe from any thread.</summary>
+/// <summary>Creates locks in a store for users of the DistributedLock library. This class is thread-safe.</summary>
 public sealed class LoomDistributedLockProvider : IDistributedLockProvider
 {
     private readonly ILoomStore store;
     private readonly string prefix;
     private readonly LoomLockOptions? options;
 
-    /// <summary>Creates it. In a host, <c>AddDistributedLocks</c> does that.</summary>
-    /// <param name="store">The store.</param>
-    /// <param name="prefix">Begins the keys of each lock; not empty.</param>
-    /// <param name="options">Each lock copies them. Default null: a time to live of 15 s.</param>
+    /// <summary>Creates a provider. In a host, call <c>AddDistributedLocks</c> instead.</summary>
+    /// <param name="store">The store that holds the locks.</param>
+    /// <param name="prefix">The prefix of each lock's keys. It must not be empty.</param>
+    /// <param name="options">The settings, which each lock copies. If null, a lock has a time to live of 15 s.</param>
     public LoomDistributedLockProvider(ILoomStore store, string prefix = "locks/", LoomLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -20,8 +20,9 @@ public sealed class LoomDistributedLockProvider : IDistributedLockProvider
         (this.store, this.prefix, this.options) = (store, prefix, options);
     }
 
-    /// <summary>The lock of a name. This writes nothing.</summary>
-    /// <param name="name">Any text; case counts. It is escaped as in a URL, so <c>a</c> and <c>a/b</c> are two locks.</param>
+    /// <summary>Returns the lock with this name. It writes nothing to the store.</summary>
+    /// <param name="name">Any text, which is case-sensitive. It is escaped as in a URL, so <c>a</c> and <c>a/b</c> are
+    /// two locks.</param>
     public LoomDistributedLock CreateLock(string name)
     {
         ArgumentNullException.ThrowIfNull(name);

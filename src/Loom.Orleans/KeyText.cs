@@ -3,12 +3,15 @@ using System.Text;
 
 namespace Loom.Orleans;
 
-/// <summary>Parts of keys, and entity tags.</summary>
+/// <summary>Escapes the parts of keys, and converts between Orleans' ETags and the store's revisions.</summary>
 internal static class KeyText
 {
     public static string Escape(string part) => Escape(Encoding.UTF8.GetBytes(part));
 
-    /// <summary>As in a URL: no part holds a slash, so different parts give different keys. A grain's key may be any bytes.</summary>
+    /// <summary>
+    /// Percent-encodes one part of a key, which may be any bytes, as a grain's key is. The result has no slash, so
+    /// different parts always give different keys.
+    /// </summary>
     public static string Escape(ReadOnlySpan<byte> part)
     {
         StringBuilder text = new(part.Length);
@@ -33,10 +36,13 @@ internal static class KeyText
         return [.. part];
     }
 
-    /// <summary>The entity tag of a key is the revision of its last change.</summary>
+    /// <summary>Returns the ETag of a key, which is the revision of its last change as text.</summary>
     public static string TagOf(long modRevision) => modRevision.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>No tag is 0, the revision of a missing key. A tag that this package did not make is -1, which no key has.</summary>
+    /// <summary>
+    /// Returns the revision that an ETag stands for. No ETag gives 0, the revision of a missing key. An ETag that this
+    /// package did not make gives -1, which no key has.
+    /// </summary>
     public static long RevisionOf(string? tag) =>
         string.IsNullOrEmpty(tag) ? 0
         : long.TryParse(tag, NumberStyles.None, CultureInfo.InvariantCulture, out long revision) ? revision

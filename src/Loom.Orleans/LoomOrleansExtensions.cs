@@ -16,12 +16,16 @@ using Orleans.Storage;
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 namespace Orleans.Hosting;
 
-/// <summary>Runs Orleans on a store. The host needs <c>AddLoom</c> too, which opens the store before Orleans starts.</summary>
+/// <summary>
+/// Runs Orleans on a store. The host needs <c>AddLoom</c> too, which opens the store before Orleans starts.
+/// </summary>
 public static class LoomOrleansExtensions
 {
     private const string EmptyPrefix = "The prefix of Orleans' keys in Loom is empty. Set one, such as orleans/.";
 
-    /// <summary>Keeps the membership table in the store. Reads are linearizable, and each change is one transaction.</summary>
+    /// <summary>
+    /// Keeps the membership table in the store. Reads are linearizable, and each change is one transaction.
+    /// </summary>
     /// <param name="builder">The silo.</param>
     /// <param name="configure">Changes the settings.</param>
     public static ISiloBuilder UseLoomClustering(
@@ -37,7 +41,9 @@ public static class LoomOrleansExtensions
         return builder;
     }
 
-    /// <summary>Finds the gateways in the membership table. The client's host holds a member of the store, usually a standby.</summary>
+    /// <summary>
+    /// Finds the gateways in the membership table. The client's host holds a member of the store, usually a standby.
+    /// </summary>
     /// <param name="builder">The client.</param>
     /// <param name="configure">Changes the settings.</param>
     public static IClientBuilder UseLoomClustering(
@@ -52,7 +58,9 @@ public static class LoomOrleansExtensions
         return builder;
     }
 
-    /// <summary>As <see cref="AddLoomGrainStorage"/>, for grains that name no provider.</summary>
+    /// <summary>
+    /// Keeps the state of grains that name no storage provider in the store. See <see cref="AddLoomGrainStorage"/>.
+    /// </summary>
     /// <param name="builder">The silo.</param>
     /// <param name="configure">Changes the settings.</param>
     public static ISiloBuilder AddLoomGrainStorageAsDefault(
@@ -61,11 +69,9 @@ public static class LoomOrleansExtensions
     ) => builder.AddLoomGrainStorage(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, configure);
 
     /// <summary>Keeps the state of grains in the store, one key for each state.</summary>
-    /// <remarks>
-    /// A write that returns is flushed on a majority of the voters. A state must fit <c>LoomOptions.MaxRequestBytes</c>.
-    /// A write over a state that has changed since it was read throws <see cref="InconsistentStateException"/>. Other errors
-    /// are the store's, and no write is repeated.
-    /// </remarks>
+    /// <remarks>A write that returns is flushed on a majority of the voters. A state must fit
+    /// <c>LoomOptions.MaxRequestBytes</c>. A write over a state that has changed since it was read throws
+    /// <see cref="InconsistentStateException"/>. Other errors are the store's, and no write is repeated.</remarks>
     /// <param name="builder">The silo.</param>
     /// <param name="name">The name by which grains choose this provider. It is a part of each key.</param>
     /// <param name="configure">Changes the settings.</param>
@@ -162,7 +168,10 @@ public static class LoomOrleansExtensions
         });
     }
 
-    /// <summary>Orleans sends a grain's exception to its caller only if it knows the namespace of each inner exception.</summary>
+    /// <summary>
+    /// Lets Loom's exceptions reach the caller of a grain. Orleans sends an exception only if it knows the namespace of
+    /// each inner exception.
+    /// </summary>
     private static void AllowErrors(IServiceCollection services) =>
         services.Configure<ExceptionSerializationOptions>(options =>
             options.SupportedNamespacePrefixes.Add(typeof(LoomException).Namespace!)

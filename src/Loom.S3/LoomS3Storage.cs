@@ -8,9 +8,12 @@ namespace Loom.S3;
 
 /// <summary>
 /// Keeps backups as objects below a prefix of an S3-compatible bucket. Assign an instance to
-/// <see cref="LoomOptions.BackupStorage"/> for scheduled backups, or pass it to the methods of <see cref="LoomBackup"/>.
+/// <see cref="LoomOptions.BackupStorage"/> for scheduled backups, or pass it to the methods of
+/// <see cref="LoomBackup"/>.
 /// </summary>
-/// <remarks>An upload holds 16 MiB in memory, and a backup can have at most 156 GiB. This class is thread-safe.</remarks>
+/// <remarks>
+/// An upload holds 16 MiB in memory, and a backup can have at most 156 GiB. This class is thread-safe.
+/// </remarks>
 /// <example>
 /// <code>
 /// // using Loom.S3;
@@ -23,20 +26,22 @@ public sealed class LoomS3Storage : LoomBackupStorage
     private readonly S3Connection connection;
     private readonly string prefix;
 
-    // The temporary objects that this instance has written and not yet deleted. Reads and the copy ask for exactly these
-    // bytes, so that an untested object of another process never gets the final name.
+    // The temporary objects that this instance has written and not yet deleted. Reads and the copy ask for exactly
+    // these bytes, so that an untested object of another process never gets the final name.
     private readonly ConcurrentDictionary<string, WrittenObject> written = new(StringComparer.Ordinal);
 
-    /// <summary>Creates a storage for a bucket and a prefix, without calling the server. The bucket must exist when the first backup is due.</summary>
-    /// <param name="url">
-    /// <c>s3://BUCKET/PREFIX</c>, with optional parameters: <c>?endpoint=https://HOST:PORT&amp;region=NAME</c>.
-    /// <c>path-style</c> is true by default if there is an endpoint. <c>timeout</c> limits each request, 2m by default.
-    /// </param>
-    /// <param name="client">
-    /// A client of the application, which stays its owner. It has its own endpoint, region and credentials.
-    /// If it is null, the AWS SDK finds the credentials in the environment, a profile, a web identity, or the machine's role.
-    /// </param>
-    /// <exception cref="FormatException">The URL has another form, or holds credentials. The message does not quote it.</exception>
+    /// <summary>
+    /// Creates a storage for a bucket and a prefix, without calling the server. The bucket must exist when the first
+    /// backup is due.
+    /// </summary>
+    /// <param name="url"><c>s3://BUCKET/PREFIX</c>, with optional parameters:
+    /// <c>?endpoint=https://HOST:PORT&amp;region=NAME</c>. <c>path-style</c> is true by default if there is an
+    /// endpoint. <c>timeout</c> limits each request, 2m by default.</param>
+    /// <param name="client">A client of the application, which stays its owner. It has its own endpoint, region and
+    /// credentials. If it is null, the AWS SDK finds the credentials in the environment, a profile, a web identity, or
+    /// the machine's role.</param>
+    /// <exception cref="FormatException">The URL has another form, or holds credentials. The message does not quote
+    /// it.</exception>
     public LoomS3Storage(string url, IAmazonS3? client = null)
         : this(S3Url.Parse(url ?? throw new ArgumentNullException(nameof(url))), client) { }
 
@@ -57,8 +62,11 @@ public sealed class LoomS3Storage : LoomBackupStorage
 
     private string Bucket => connection.Url.Bucket;
 
-    /// <summary>Splits the URL of one object. The name is empty if the URL ends with its bucket or with a slash.</summary>
-    /// <exception cref="FormatException">It is no such URL.</exception>
+    /// <summary>
+    /// Splits the URL of one object into a storage for its prefix and the object's name. The name is empty if the URL
+    /// ends with its bucket or with a slash.
+    /// </summary>
+    /// <exception cref="FormatException">The text is not a valid S3 URL.</exception>
     internal static (LoomS3Storage Storage, string Name) OfObject(string text)
     {
         S3Url url = S3Url.Parse(text);
@@ -84,7 +92,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
                 .ConfigureAwait(false);
             foreach (S3Object one in page.S3Objects ?? [])
             {
-                // An archived object cannot be read. The rule that has moved it also decides on its end.
+                // Skip archived objects, which cannot be read. The lifecycle rule that archived them also decides when
+                // they are deleted.
                 if (
                     IsInside(one.Key)
                     && one.StorageClass != S3StorageClass.Glacier
@@ -144,7 +153,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>An object cannot be renamed, so the server copies the object. This instance must have written the temporary object.</remarks>
+    /// <remarks>An object cannot be renamed, so the server copies the object. This instance must have written the
+    /// temporary object.</remarks>
     public override async Task PublishAsync(
         string temporaryName,
         string name,
@@ -184,7 +194,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>For a temporary name, it also aborts the multipart uploads that writing or publishing it has left.</remarks>
+    /// <remarks>For a temporary name, it also aborts the multipart uploads that writing or publishing it has
+    /// left.</remarks>
     public override async Task DeleteAsync(string name, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -225,12 +236,15 @@ public sealed class LoomS3Storage : LoomBackupStorage
         catch (AmazonS3Exception refusal)
             when (refusal is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
         {
-            // Some servers say so for a bucket without uploads.
+            // Some servers respond with 404 for a bucket without uploads.
             return new ListMultipartUploadsResponse();
         }
     }
 
-    /// <summary>Directly below the prefix. Not every server heeds the delimiter.</summary>
+    /// <summary>
+    /// Returns whether a key lies directly below the prefix. Listings need this check, because some servers ignore the
+    /// delimiter.
+    /// </summary>
     private bool IsInside(string key) =>
         key.Length > prefix.Length
         && key.StartsWith(prefix, StringComparison.Ordinal)
@@ -238,7 +252,10 @@ public sealed class LoomS3Storage : LoomBackupStorage
 
     private string KeyOf(string name) => prefix + name;
 
-    /// <summary>Saving NAME has two uploads, that of NAME.part and that of the copy. Both belong to NAME.part.</summary>
+    /// <summary>
+    /// Returns the temporary name that an unfinished upload belongs to. Saving NAME takes two uploads, one of NAME.part
+    /// and one for the copy to NAME, and both belong to NAME.part.
+    /// </summary>
     private string TemporaryNameOf(MultipartUpload upload)
     {
         string name = upload.Key[prefix.Length..];
@@ -264,7 +281,10 @@ public sealed class LoomS3Storage : LoomBackupStorage
         return S3Download.OpenAsync(connection, request, cancellationToken);
     }
 
-    /// <summary>For a server that cannot copy, such as rclone: the tested object goes through this process once more.</summary>
+    /// <summary>
+    /// Copies the tested object to its final name by downloading and uploading it again, for a server that cannot copy,
+    /// such as rclone.
+    /// </summary>
     /// <returns>The upload of <paramref name="name"/>, which is not completed yet.</returns>
     private async Task<S3Upload> RelayAsync(
         string temporaryName,
@@ -286,7 +306,10 @@ public sealed class LoomS3Storage : LoomBackupStorage
         }
     }
 
-    /// <summary>Loom has checked the name before the copy, but a copy can take minutes.</summary>
+    /// <summary>
+    /// Throws TargetExists if an object has this name. Loom has checked the name before the copy, but a copy can take
+    /// minutes.
+    /// </summary>
     private async Task RequireFreeAsync(string name, CancellationToken cancellationToken)
     {
         try
@@ -337,6 +360,7 @@ public sealed class LoomS3Storage : LoomBackupStorage
         }
     }
 
+    /// <summary>Identifies the exact content of a temporary object that this instance has written.</summary>
     /// <param name="Tag">The ETag that the server gave the object.</param>
     /// <param name="Hash">The SHA-256 of the bytes that were sent.</param>
     private sealed record WrittenObject(string Tag, string Hash);

@@ -10,18 +10,21 @@ using Amazon.SecurityToken;
 
 namespace Loom.S3;
 
-/// <summary>Calls the server with a timeout. It turns each failure into an <see cref="IOException"/> that holds no secret.</summary>
+/// <summary>
+/// Calls the server with a timeout. It turns each failure into an <see cref="IOException"/> that holds no secret.
+/// </summary>
 internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
 {
-    // The SDK may ask the network for a region and for credentials. That must not delay or fail the start of a member.
+    // The client is created at first use, because the SDK may ask the network for a region and for credentials. That
+    // must not delay or fail the start of a member.
     private readonly Lazy<IAmazonS3> client = new(() => Connect(url), LazyThreadSafetyMode.PublicationOnly);
 
     public S3Url Url => url;
 
     /// <summary>Sends one request, and fails if it does not end within the timeout.</summary>
-    /// <param name="what">Completes "The storage could not …".</param>
-    /// <param name="call">The request.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="what">The words that complete the error message "The storage could not …".</param>
+    /// <param name="call">Sends the request with the given client and token.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
     public async Task<T> CallAsync<T>(
         string what,
         Func<IAmazonS3, CancellationToken, Task<T>> call,
@@ -35,7 +38,7 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
         {
             IAmazonS3 s3 = given ?? await GetOwnClientAsync(token).ConfigureAwait(false);
 
-            // The SDK takes no token while it looks for credentials, so the wait has its own.
+            // The SDK ignores cancellation while it looks for credentials, so the wait observes the token itself.
             return await Task.Run(() => call(s3, token), token).WaitAsync(token).ConfigureAwait(false);
         }
         catch (Exception exception)
@@ -51,7 +54,10 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
         }
     }
 
-    /// <summary>The SDK's constructor may block on the network and has no asynchronous form, so it gets its own thread.</summary>
+    /// <summary>
+    /// Returns the SDK's client, and creates it at the first call. Its constructor may block on the network and has no
+    /// asynchronous form, so it runs on a thread of its own.
+    /// </summary>
     private Task<IAmazonS3> GetOwnClientAsync(CancellationToken cancellationToken) =>
         client.IsValueCreated
             ? Task.FromResult(client.Value)
@@ -64,7 +70,8 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
                 )
                 .WaitAsync(cancellationToken);
 
-    // Roles and web identities need the token service. The SDK finds it by reflection, so a native program must keep it.
+    // Roles and web identities need the token service. The SDK finds it by reflection, so a native program must keep
+    // it.
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceClient))]
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceConfig))]
     private static AmazonS3Client Connect(S3Url url)
@@ -78,7 +85,7 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
             MaxErrorRetry = 2,
         };
 
-        // Without one in the URL, the SDK reads AWS_ENDPOINT_URL and the profile.
+        // If the URL has no endpoint, the SDK reads one from AWS_ENDPOINT_URL or the profile.
         if ((url.Endpoint ?? config.ServiceURL) is { } endpoint)
         {
             config.ServiceURL = endpoint;
@@ -99,7 +106,10 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
     private static string? Variable(string name) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
-    /// <summary>A server or a source of credentials may quote a key. So neither their text nor their exception goes on.</summary>
+    /// <summary>
+    /// Returns an error that says what failed and what to do. It leaves out the text and the exception of the server or
+    /// the source of credentials, because they may quote a secret key.
+    /// </summary>
     private static IOException Explain(string failed, Exception exception) =>
         exception switch
         {
@@ -125,7 +135,7 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
             ),
         };
 
-    // .NET quotes the URL of a proxy with its password.
+    // Finds the credentials in a URL, because .NET's errors quote the URL of a proxy with its password.
     [GeneratedRegex(@"://\S*@")]
     private static partial Regex UserInUrl();
 

@@ -3,14 +3,14 @@ using Amazon.S3.Model;
 namespace Loom.S3;
 
 /// <summary>
-/// The body of an object, which can only be read asynchronously. Each read has the timeout. A broken connection is an I/O
-/// error, and not a damaged backup.
+/// A stream over the body of an object, which can only be read asynchronously. The timeout applies to each read. A
+/// broken connection is reported as an I/O error, so that it is not mistaken for a damaged backup.
 /// </summary>
 internal sealed class S3Download(S3Connection connection, GetObjectResponse response, string what) : Stream
 {
     private const int BufferBytes = 256 << 10;
 
-    // A read that runs into the timeout may still write, so it never gets the caller's memory.
+    // A read that has timed out may still write to its buffer, so it never gets the caller's memory.
     private readonly byte[] received = new byte[
         response.ContentLength is > 0 and < BufferBytes ? response.ContentLength : BufferBytes
     ];

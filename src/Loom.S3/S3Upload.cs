@@ -25,7 +25,7 @@ internal sealed class S3Upload(S3Connection connection, string key, string id, C
                 "A backup in a bucket has at most 156 GiB, and this one is larger. Write it to a folder."
             );
 
-    /// <summary>Begins an upload on the server. The token cancels its later requests too.</summary>
+    /// <summary>Starts an upload on the server. The token cancels the upload's later requests too.</summary>
     public static async Task<S3Upload> BeginAsync(
         S3Connection connection,
         string key,
@@ -113,7 +113,7 @@ internal sealed class S3Upload(S3Connection connection, string key, string id, C
         return true;
     }
 
-    /// <summary>Makes the object appear, and returns its ETag.</summary>
+    /// <summary>Completes the upload, which makes the object visible, and returns the object's ETag.</summary>
     public async Task<string> CompleteAsync()
     {
         CompleteMultipartUploadRequest request = new()

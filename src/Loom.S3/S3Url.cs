@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Loom.S3;
 
 /// <summary>
-/// <c>s3://BUCKET/KEY?NAME=VALUE&amp;…</c>. It holds no secret, so it may be shown. A refused text may hold one, so no error
-/// quotes it. The key is taken as it is written, as by the AWS command line.
+/// A parsed URL of the form <c>s3://BUCKET/KEY?NAME=VALUE&amp;…</c>. It holds no secret, so it may be shown. A text
+/// that fails to parse may hold one, so no error quotes it. The key is taken as it is written, without unescaping, as
+/// the AWS command line does.
 /// </summary>
 internal sealed partial record S3Url(string Bucket, string Key, string Query)
 {
@@ -18,16 +19,20 @@ internal sealed partial record S3Url(string Bucket, string Key, string Query)
 
     public string? Region { get; private init; }
 
-    /// <summary>Null: the bucket is in the path if there is an endpoint, and else in the host name.</summary>
+    /// <summary>
+    /// Whether requests name the bucket in the path instead of the host name. If it is null, they do so only if there
+    /// is an endpoint.
+    /// </summary>
     public bool? PathStyle { get; private init; }
 
-    /// <summary>For one request with its retries, and for each read of a download.</summary>
+    /// <summary>The timeout for one request with its retries, and for each read of a download.</summary>
     public TimeSpan Timeout { get; private init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>The timeout as the URL writes it, for errors.</summary>
     public string TimeoutText { get; private init; } = "2m";
 
-    /// <exception cref="FormatException">It is no such URL.</exception>
+    /// <summary>Parses an <c>s3://</c> URL with its parameters.</summary>
+    /// <exception cref="FormatException">The text has another form, or holds credentials.</exception>
     public static S3Url Parse(string text)
     {
         if (Form().Match(text) is not { Success: true, Groups: var parts })
@@ -63,7 +68,10 @@ internal sealed partial record S3Url(string Bucket, string Key, string Query)
             ),
         };
 
-    /// <summary>Reads a duration such as 90s or 1m30s. Returns null for other text, and for less than 1 s or more than a timer takes.</summary>
+    /// <summary>
+    /// Reads a duration such as 90s or 1m30s. Returns null for other text, and for less than 1 s or more than a timer
+    /// takes.
+    /// </summary>
     private static TimeSpan? DurationOf(string text)
     {
         GroupCollection parts = Duration().Match(text).Groups;

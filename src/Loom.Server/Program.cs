@@ -4,6 +4,10 @@ using Loom.Server.Hosting;
 
 namespace Loom.Server;
 
+/// <summary>
+/// The entry point of <c>loom</c>. It runs a node for <c>loom serve</c>, and passes other commands to
+/// <see cref="LoomCommandLine"/>.
+/// </summary>
 internal static class Program
 {
     public static async Task<int> Main(string[] args)
@@ -17,7 +21,8 @@ internal static class Program
 
         try
         {
-            // Certificates are made to be given to others; their keys have a mode of their own.
+            // Files are private to this user, except those of loom certs: certificates are made to be handed to others,
+            // and their keys get a private mode anyway.
             if (args is not ["certs", ..])
             {
                 PrivateFiles.FromNowOn();

@@ -6,12 +6,15 @@ using Loom.Client.Protos.Admin;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>loom.v1.Audit: what <c>loom audit</c> shows. The store checks that the caller is root, and stays root.</summary>
+/// <summary>
+/// Serves loom.v1.Audit, the stream of audit records that <c>loom audit</c> shows. The store checks that the caller is
+/// root, and stays root.
+/// </summary>
 internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit.AuditBase
 {
     private const int ResponseBytes = 256 << 10;
 
-    // A client can tell a quiet feed, or a long search, from a member that hangs.
+    // An empty response is sent this often, so that a client can tell a quiet feed or a long search from a hung member.
     private static readonly TimeSpan SignOfLife = TimeSpan.FromMilliseconds(500);
 
     public override Task Read(
@@ -59,7 +62,7 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
         }
         finally
         {
-            // An enumerator cannot be disposed of while it moves.
+            // An enumerator cannot be disposed of while its MoveNextAsync is running.
             await ending.CancelAsync();
             await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

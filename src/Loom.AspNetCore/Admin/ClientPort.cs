@@ -9,7 +9,10 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>Adds the client port to the reports of its member, serves its metrics to other members, and watches its certificates.</summary>
+/// <summary>
+/// Connects the client port to the diagnostics of its member. It adds the port's facts to the member's reports, serves
+/// the member's metrics to other members, and monitors the port's certificates.
+/// </summary>
 internal sealed class ClientPort(
     ILoomReplica store,
     ApiSettings settings,
@@ -32,9 +35,12 @@ internal sealed class ClientPort(
 
     public PortReport? Examine() => examine?.Invoke();
 
-    /// <summary>To be called once, when the store is open.</summary>
-    /// <param name="facts">For the doctor.</param>
-    /// <param name="certificates">Those that the port uses now. Null: it speaks cleartext.</param>
+    /// <summary>
+    /// Registers the port with the store, and starts to monitor its certificates. Call it once, when the store is open.
+    /// </summary>
+    /// <param name="facts">Returns the facts about the port that the doctor checks.</param>
+    /// <param name="certificates">Returns the certificates that the port uses now. It is null if the port has no
+    /// TLS.</param>
     public void Start(Func<PortReport> facts, Func<IReadOnlyList<CertificateReport>>? certificates)
     {
         if (certificates is not null)

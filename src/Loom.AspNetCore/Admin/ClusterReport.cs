@@ -5,19 +5,21 @@ using Loom.Store.Subscriptions;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>What one member has gathered from all members.</summary>
+/// <summary>
+/// The facts that one member has gathered from all members. They are the input of the doctor's rules.
+/// </summary>
 internal sealed record ClusterReport
 {
-    /// <summary>In hexadecimal.</summary>
+    /// <summary>The id of the cluster, in hexadecimal.</summary>
     public string ClusterId { get; set; } = "";
 
-    /// <summary>The name of the member that gathered them.</summary>
+    /// <summary>The name of the member that gathered the facts.</summary>
     public string AskedMember { get; set; } = "";
 
-    /// <summary>An observer was asked. It lists the members, and has no facts of them.</summary>
+    /// <summary>True if an observer was asked. An observer lists the members, but has no facts about them.</summary>
     public bool IsOfObserver { get; set; }
 
-    /// <summary>A commit needs voters of two datacenters.</summary>
+    /// <summary>True if a commit needs voters in two datacenters.</summary>
     public bool NeedsTwoDatacenters { get; set; }
 
     /// <summary>Every member of the configuration, whether it responded or not.</summary>
@@ -26,41 +28,50 @@ internal sealed record ClusterReport
     /// <summary>The indexes that need attention, on the replica of the asked member.</summary>
     public IReadOnlyList<IndexReport> Indexes { get; set; } = [];
 
-    /// <summary>The search for maps has stopped at its limit, so <see cref="Indexes"/> may lack some.</summary>
+    /// <summary>
+    /// True if the search for maps has stopped at its limit, so that <see cref="Indexes"/> may be incomplete.
+    /// </summary>
     public bool HasUnseenMaps { get; set; }
 
-    /// <summary>Where most of the data lies. It is null unless the data is near its quota.</summary>
+    /// <summary>The key prefix that holds most of the data. It is null unless the data is near its quota.</summary>
     public Records.PrefixReport? LargestPrefix { get; set; }
 
-    /// <summary>The first queues by name, on the replica of the asked member.</summary>
+    /// <summary>The state of the first job queues by name, on the replica of the asked member.</summary>
     public IReadOnlyList<QueueReport> Queues { get; set; } = [];
 
     /// <summary>The subscriptions on the replica of the asked member.</summary>
     public IReadOnlyList<SubscriptionReport> Subscriptions { get; set; } = [];
 }
 
-/// <summary>A member as the configuration has it, and its responses.</summary>
+/// <summary>
+/// One member in a <see cref="ClusterReport"/>: what the configuration says about it, and what it has reported.
+/// </summary>
 internal sealed record ExaminedMember
 {
-    /// <summary>In hexadecimal.</summary>
+    /// <summary>The id of the member, in hexadecimal.</summary>
     public string Id { get; set; } = "";
 
-    /// <summary>Its id, while it has no name.</summary>
+    /// <summary>The name of the member, or its id while it has no name.</summary>
     public string Name { get; set; } = "";
 
     public string Datacenter { get; set; } = "";
 
-    /// <summary>What it is for: voter, standby, learner, joining or suspended.</summary>
+    /// <summary>The member's role in the configuration: voter, standby, learner, joining or suspended.</summary>
     public string Role { get; set; } = "";
 
     public IReadOnlyList<string> PeerUrls { get; set; } = [];
 
     public IReadOnlyList<string> ClientUrls { get; set; } = [];
 
-    /// <summary>The member that gathered the facts still got this one's pings at the end.</summary>
+    /// <summary>
+    /// True if the member that gathered the facts was still receiving this member's pings when it finished.
+    /// </summary>
     public bool IsHeard { get; set; }
 
-    /// <summary>With its part for root. Null: it gave none; <see cref="Problem"/> says why.</summary>
+    /// <summary>
+    /// The member's own report, including the part that only root may see. It is null if the member sent none, and
+    /// <see cref="Problem"/> then says why.
+    /// </summary>
     public MemberReport? Facts { get; set; }
 
     public string? Problem { get; set; }

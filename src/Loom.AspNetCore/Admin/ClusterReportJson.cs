@@ -3,7 +3,10 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>The report of a whole cluster as JSON, with the same settings as <see cref="ReportJson"/> has for one member.</summary>
+/// <summary>
+/// Serializes a <see cref="ClusterReport"/> as JSON, with the same settings as <see cref="ReportJson"/> has for one
+/// member.
+/// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     Converters = [typeof(HexadecimalId)],

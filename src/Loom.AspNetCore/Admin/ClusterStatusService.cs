@@ -8,7 +8,8 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Admin;
 
 /// <summary>
-/// loom.v1.Cluster: what <c>loom status</c> shows and etcd's API has no field for. Local; needs no quorum.
+/// Serves loom.v1.Cluster: the status that <c>loom status</c> shows and etcd's API has no fields for, and changes of
+/// the members and the settings. The status is local, and needs no quorum.
 /// </summary>
 internal sealed class ClusterStatusService(Callers callers, ClientPort port) : Cluster.ClusterBase
 {

@@ -5,7 +5,9 @@ using Loom.Raft.Model;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>loom.v1.Events: what <c>loom events</c> shows. The store checks that the caller is root.</summary>
+/// <summary>
+/// Serves loom.v1.Events, the members' events that <c>loom events</c> shows. The store checks that the caller is root.
+/// </summary>
 internal sealed class EventsService(Callers callers) : Events.EventsBase
 {
     public override async Task<ListEventsResponse> List(ListEventsRequest request, ServerCallContext context)
@@ -16,7 +18,7 @@ internal sealed class EventsService(Callers callers) : Events.EventsBase
             context.CancellationToken
         );
 
-        // The caller would take the observer's own events for those of the cluster.
+        // An observer has only its own events, which the caller would mistake for those of the cluster.
         if (store.Status is { Raft.IsObserver: true } status)
         {
             throw new LoomException(

@@ -6,7 +6,9 @@ using Loom.Store.State;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>loom.v1.Import: the member's side of <c>loom import</c>. The store checks that the caller is root.</summary>
+/// <summary>
+/// Serves loom.v1.Import, the member's side of <c>loom import</c>. The store checks that the caller is root.
+/// </summary>
 internal sealed class ImportService(Callers callers, EtcdLimits limits) : Import.ImportBase
 {
     public override async Task<ImportStatusResponse> Status(ImportStatusRequest request, ServerCallContext context)

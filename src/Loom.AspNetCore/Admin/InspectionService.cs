@@ -11,11 +11,14 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Admin;
 
 /// <summary>
-/// loom.v1.Examination: gathers what the members say of themselves. Paths, settings and events are for root only.
+/// Serves loom.v1.Examination, which gathers the reports, metrics and events of all members, and starts and follows an
+/// erase. Only root may call it, because the reports hold paths, settings and events.
 /// </summary>
 internal sealed class InspectionService(Callers callers) : Examination.ExaminationBase
 {
-    /// <summary>Older events are left out, and the response says how many.</summary>
+    /// <summary>
+    /// The max number of events in a response. Older events are left out, and the response says how many.
+    /// </summary>
     private const int MaxEvents = 10_000;
 
     public override async Task<ExamineResponse> Examine(ExamineRequest request, ServerCallContext context)
@@ -83,7 +86,10 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         };
     }
 
-    /// <summary>The caller has checked that root asks.</summary>
+    /// <summary>
+    /// Asks all members for their reports, and adds what this replica knows of indexes, queues and subscriptions. The
+    /// caller must have checked that the user is root.
+    /// </summary>
     internal static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
     {
         IReadOnlyList<MemberResponse> responses = await store.Cluster.Rpc.CallAllAsync(

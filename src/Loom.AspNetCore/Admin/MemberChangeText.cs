@@ -7,10 +7,13 @@ using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>Reads a change of the members as <c>loom member</c> sends it.</summary>
+/// <summary>
+/// Validates a membership change as <c>loom member</c> sends it, and converts it into the library's type.
+/// </summary>
 internal static class MemberChangeText
 {
-    /// <exception cref="RpcException">InvalidArgument: it is not one.</exception>
+    /// <summary>Converts a request into a membership change.</summary>
+    /// <exception cref="RpcException">InvalidArgument, if the request is not a valid change.</exception>
     public static MembershipChange Read(ChangeMembersRequest request)
     {
         try
@@ -26,8 +29,12 @@ internal static class MemberChangeText
         }
     }
 
-    /// <summary><c>loom member</c> asks too, before it sends: there a mistake is an error of usage.</summary>
-    /// <exception cref="ConfigurationException">No member could be started with this name, or reached at these URLs.</exception>
+    /// <summary>
+    /// Validates the name, datacenter and URLs of a change, and returns the change. <c>loom member</c> also calls this
+    /// before it sends, so that it can report a mistake as a usage error.
+    /// </summary>
+    /// <exception cref="ConfigurationException">No member could be started with this name, or reached at these
+    /// URLs.</exception>
     public static MemberChange Checked(MemberChange change)
     {
         if (change.Kind == "add")
@@ -55,7 +62,9 @@ internal static class MemberChangeText
             : change;
     }
 
-    /// <summary>A member is started with a list that holds its name and its datacenter.</summary>
+    /// <summary>
+    /// Throws if a name or datacenter could not be written in the list of members with which a member is started.
+    /// </summary>
     private static void RequireListable(string what, string text, string example)
     {
         if (text.Length == 0 || text != text.Trim() || text.AsSpan().ContainsAny(",=@/"))

@@ -1,12 +1,16 @@
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>Times as events and the audit feed send them: microseconds since 1970, UTC.</summary>
+/// <summary>
+/// Converts times to and from microseconds since 1970 (UTC), the form in which events and audit records send them.
+/// </summary>
 internal static class UnixMicros
 {
     public static long Of(DateTimeOffset time) =>
         (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>A number that is no time becomes the nearest time.</summary>
+    /// <summary>
+    /// Returns the time that a number stands for. A number out of range gives the nearest valid time.
+    /// </summary>
     public static DateTimeOffset ToTime(long micros) =>
         DateTimeOffset.UnixEpoch.AddTicks(
             Math.Clamp(micros, 0, Of(DateTimeOffset.MaxValue)) * TimeSpan.TicksPerMicrosecond

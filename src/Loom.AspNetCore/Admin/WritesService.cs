@@ -7,7 +7,9 @@ using Loom.Client.Protos.Admin;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>loom.v1.Writes: what <c>loom why</c> shows. The store decides who may see the keys.</summary>
+/// <summary>
+/// Serves loom.v1.Writes, the slowest recent writes that <c>loom why</c> shows. The store decides who may see the keys.
+/// </summary>
 internal sealed class WritesService(Callers callers) : Writes.WritesBase
 {
     private const int DefaultLimit = 10;
@@ -37,7 +39,10 @@ internal sealed class WritesService(Callers callers) : Writes.WritesBase
     }
 }
 
-/// <summary>The command line may be of another version than the member: only add optional fields.</summary>
+/// <summary>
+/// Serializes the report of slow writes as JSON. Only add optional fields to it, because the command line may be of
+/// another version than the member.
+/// </summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(SlowWrites))]
 internal sealed partial class WritesJson : JsonSerializerContext;

@@ -10,13 +10,14 @@ using Loom.Client.Translation;
 namespace Loom.AspNetCore.Clients;
 
 /// <summary>
-/// Serves one batch of Loom.Client (P8). Each call runs as if it had come alone, and its result is sent when it is ready.
-/// So a call that waits, for a revision or for a quorum, holds up no other.
+/// Serves one batch of Loom.Client, which is one request with several calls (rule P8). Each call runs as if it had come
+/// alone, and its result is sent when it is ready. So a call that waits for a revision or for a quorum holds up no
+/// other.
 /// </summary>
 /// <param name="caller">The view of the store with the caller's rights.</param>
-/// <param name="context">The request.</param>
-/// <param name="responses">Has the memory for results that wait for the client.</param>
-/// <param name="metrics">Counts each call as one of Read or Write.</param>
+/// <param name="context">The gRPC call of the batch.</param>
+/// <param name="responses">The memory budget for results that the client has not received yet.</param>
+/// <param name="metrics">Counts each call of the batch as a call of Read or Write.</param>
 internal sealed class DataBatch(
     ILoomReplica caller,
     ServerCallContext context,
@@ -27,7 +28,8 @@ internal sealed class DataBatch(
     // No call waits for the budget, because it might wait for memory that its own batch holds.
     private static readonly DataOperations Reads = new(responses: null);
 
-    // The result of a write cannot be dropped. So the writes of a batch together return no more than one small response.
+    // The result of a write cannot be dropped. So the writes of a batch together return no more than one small
+    // response.
     private static readonly DataOperations Writes = new(
         responses: null,
         ResponseBudget.SmallBytes / BatchFormat.MaxCalls
@@ -39,9 +41,11 @@ internal sealed class DataBatch(
     private readonly Lock gate = new();
     private long roomBytes = ResponseBudget.SmallBytes;
 
+    /// <summary>Runs all calls of the batch at the same time, and streams their results as they become ready.</summary>
     /// <param name="request">The calls.</param>
-    /// <param name="stream">Gets their results.</param>
-    /// <param name="position">Returns the position that covers all results so far, or null if there is none to tell.</param>
+    /// <param name="stream">Receives their results.</param>
+    /// <param name="position">Returns the log position that covers all results so far, or null if there is none to
+    /// send.</param>
     public async Task RunAsync(BatchRequest request, IServerStreamWriter<BatchResponse> stream, Func<string?> position)
     {
         Check(request);
@@ -110,7 +114,8 @@ internal sealed class DataBatch(
         }
         catch (ResponseTooLargeException)
         {
-            // A write was not proposed. The empty result tells the client to send the call alone.
+            // Nothing was applied, because a write is refused before it is proposed. The empty result tells the client
+            // to send the call alone.
         }
         catch (LoomException refusal)
         {
@@ -133,7 +138,9 @@ internal sealed class DataBatch(
         ready.Writer.TryWrite(result);
     }
 
-    /// <summary>Takes memory for the result of a read until the batch has ended. Returns false if the budget has none now.</summary>
+    /// <summary>
+    /// Takes memory for the result of a read until the batch has ended. Returns false if the budget has none now.
+    /// </summary>
     private bool TryHold(int bytes)
     {
         lock (gate)

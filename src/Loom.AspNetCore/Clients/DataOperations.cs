@@ -8,11 +8,13 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 
-/// <summary>The reads and writes of Loom.Client. As in <see cref="KvService"/>, the store bounds their time.</summary>
-/// <param name="responses">
-/// Where a larger response waits for memory. If it is null, the call throws <see cref="ResponseTooLargeException"/> instead.
-/// </param>
-/// <param name="smallBytes">The size up to which a response needs nothing of that budget.</param>
+/// <summary>
+/// Runs the reads and writes of Loom.Client against the store. As in <see cref="KvService"/>, the store's own timeout
+/// bounds how long they take.
+/// </summary>
+/// <param name="responses">The budget in which a large response waits for memory. If it is null, the call throws
+/// <see cref="ResponseTooLargeException"/> instead.</param>
+/// <param name="smallBytes">The size up to which a response needs no memory from that budget.</param>
 internal sealed class DataOperations(ResponseBudget? responses, long smallBytes = ResponseBudget.SmallBytes)
 {
     private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
@@ -57,7 +59,10 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         return new ReadResponse { Revision = caller.Status.Revision.Number };
     }
 
-    /// <summary>A response holds for all attempts of the client, and an error only for this one (P6).</summary>
+    /// <summary>
+    /// Runs one attempt of a client's write. A response is the final outcome of all the client's attempts, whereas an
+    /// exception speaks only of this attempt (rule P6).
+    /// </summary>
     public async Task<WriteResponse> WriteAsync(ILoomReplica caller, WriteRequest request, ServerCallContext context)
     {
         if (request is { Session: 0, Secret.IsEmpty: true })
@@ -199,7 +204,10 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                 [.. turn.Keys.Select(one => new KeyRange(one.Key.Memory, one.RangeEnd.Memory))]
             );
 
-    /// <summary>Runs a call with a limit for its response: first a small one, then one that the budget has granted.</summary>
+    /// <summary>
+    /// Runs a call with a small limit for the size of its response. If the response is larger, it runs the call again
+    /// with the memory that the budget has granted.
+    /// </summary>
     private async ValueTask<T> WithinBudgetAsync<T>(
         ServerCallContext context,
         long allowed,
@@ -213,7 +221,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         }
         catch (ResponseTooLargeException large) when (responses is not null)
         {
-            // A write was not proposed.
+            // It is safe to run the call again, because a write that is too large was never proposed.
             return await (
                 isWrite
                     ? responses.WriteAsync(context, large.Bytes, RunAsync)
@@ -231,7 +239,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             }
             catch (ResponseTooLargeException large)
             {
-                // The caller's own limit. More of the budget would not help.
+                // The response exceeds the caller's own limit, so more memory from the budget would not help.
                 throw new LoomException(large.Code, large.Text);
             }
         }
@@ -260,7 +268,10 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             : throw Invalid("A write must have indexed values for each of its puts, or for none");
     }
 
-    /// <summary>etcd's limit of operations does not hold here. The store checks its own.</summary>
+    /// <summary>
+    /// Converts a request into a transaction, and checks that it came as a write exactly if it can write. etcd's limit
+    /// on the number of operations does not apply here, because the store checks its own.
+    /// </summary>
     private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite) =>
         RequestTranslation.Txn(request, int.MaxValue, isLoomClient: true) is var transaction
         && transaction.IsReadOnly != isWrite
@@ -279,8 +290,9 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         };
 
     /// <summary>
-    /// A read by a lease compares each range of its scope with each write under way (G7). So a scope of very many ranges
-    /// counts as the whole store, which is always correct.
+    /// Returns the consistency of a linearizable read, with the key ranges (the scope) for which it must be fresh. A
+    /// read under a read lease compares each of these ranges with each write under way (rule G7). So a scope of very
+    /// many ranges counts as the whole store, which is always correct.
     /// </summary>
     private static ReadConsistency LinearizableFor(ReadRequest request)
     {

@@ -12,8 +12,8 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Clients;
 
 /// <summary>
-/// loom.v1.Data, which Loom.Client calls. As with etcd's API, each call goes through the caller's view of the store,
-/// and that checks the rights.
+/// Serves loom.v1.Data, the gRPC service that Loom.Client calls. As with etcd's API, each call goes through the
+/// caller's view of the store, which checks the caller's rights.
 /// </summary>
 internal sealed class DataService(
     ILoomReplica store,
@@ -146,11 +146,16 @@ internal sealed class DataService(
             )
         );
 
-    /// <summary>The history in which a streaming call has begun.</summary>
+    /// <summary>
+    /// Returns the history that the store had when this streaming call started. A restore starts a new history.
+    /// </summary>
     private StoreHistory HistoryOf(ServerCallContext context) =>
         context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History;
 
-    /// <summary>Tells the client how this cluster is related to its own (H2).</summary>
+    /// <summary>
+    /// Adds this cluster's ancestry to the response, and whether this cluster continues the client's, as a restored one
+    /// does (rule H2).
+    /// </summary>
     private static void Relate(HelloResponse hello, Ancestry own, Ancestry? theirs)
     {
         WireWriter bytes = new();

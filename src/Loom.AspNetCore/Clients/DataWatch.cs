@@ -7,8 +7,9 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Clients;
 
 /// <summary>
-/// One watch of Loom.Client. A quiet watch gets bookmarks. Without them the client would resume it at the revision of
-/// its last event, which compaction may have passed long ago.
+/// Serves one watch of Loom.Client. A quiet watch gets bookmarks, which report the revision that it has reached.
+/// Without them the client would resume the watch at the revision of its last event, which compaction may have passed
+/// long ago.
 /// </summary>
 internal static class DataWatch
 {
@@ -42,8 +43,9 @@ internal static class DataWatch
             }
         }
 
-        // The position is read first: while the history lasts, it is one of that history. Afterwards the client
-        // opens another stream, and learns there what has become of its own position.
+        // The position is read before the history is checked, so a position that is sent belongs to that history. Once
+        // the history has ended, the client opens another stream, and learns there whether its own position still
+        // exists.
         Task TellAsync(WatchNews news)
         {
             news.Position = caller.Lineage() is { Cluster: not 0 } own ? own.Position.ToString() : "";

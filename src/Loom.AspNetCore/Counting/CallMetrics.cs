@@ -6,10 +6,11 @@ using Grpc.Core;
 namespace Loom.AspNetCore.Counting;
 
 /// <summary>
-/// Counts calls as go-grpc-prometheus does, which etcd uses: started and handled by service, method and code, and with
-/// <c>--metrics extensive</c> their times. Calls through the JSON gateway are calls too. Per call it is a look into a
-/// table, some increments, and the sizes of both messages.
+/// Counts gRPC calls under the metric names of go-grpc-prometheus, which etcd uses: calls started and handled, by
+/// service, method and code. With <c>--metrics extensive</c> it also measures their durations. Calls through the JSON
+/// gateway count too.
 /// </summary>
+/// <remarks>A call costs one lookup in a table, some increments, and computing the sizes of both messages.</remarks>
 internal sealed class CallMetrics(bool measuresTime)
 {
     public const string Unary = "unary";
@@ -19,9 +20,9 @@ internal sealed class CallMetrics(bool measuresTime)
     private long received;
     private long sent;
 
-    /// <summary>A call begins. Its end must be told, too.</summary>
-    /// <param name="method">Its full name.</param>
-    /// <param name="type">What go-grpc-prometheus calls its kind.</param>
+    /// <summary>Counts the start of a call. The caller must report the end of the call to the result.</summary>
+    /// <param name="method">The full name of the method, such as <c>/loom.v1.Data/Read</c>.</param>
+    /// <param name="type">The kind of call as go-grpc-prometheus names it, such as <see cref="Unary"/>.</param>
     public Counted Begin(string method, string type)
     {
         Counts counts = methods.GetOrAdd(method, static (name, kind) => new Counts(name, kind), type);
@@ -29,10 +30,10 @@ internal sealed class CallMetrics(bool measuresTime)
         return new Counted(counts, measuresTime && type == Unary ? Stopwatch.GetTimestamp() : 0);
     }
 
-    /// <summary>The message of a unary call has come in.</summary>
+    /// <summary>Adds the size of a unary call's request to the bytes received.</summary>
     public void Received(IMessage request) => Interlocked.Add(ref received, request.CalculateSize());
 
-    /// <summary>The response of a unary call goes out.</summary>
+    /// <summary>Adds the size of a unary call's response to the bytes sent.</summary>
     public void Sent(IMessage response) => Interlocked.Add(ref sent, response.CalculateSize());
 
     public void Write(PrometheusText text)
@@ -79,7 +80,7 @@ internal sealed class CallMetrics(bool measuresTime)
         );
     }
 
-    /// <summary>A call that has begun.</summary>
+    /// <summary>A call whose start was counted, and whose end is still to be reported.</summary>
     internal readonly struct Counted(Counts counts, long began)
     {
         public void End(StatusCode code) => counts.End(code, began);
@@ -95,7 +96,9 @@ internal sealed class CallMetrics(bool measuresTime)
             );
     }
 
-    /// <summary>One method. Only methods that exist are called, so there are few.</summary>
+    /// <summary>
+    /// The counters of one method. There are few of these, because only methods that exist are counted.
+    /// </summary>
     internal sealed class Counts
     {
         private static readonly int Codes = Enum.GetValues<StatusCode>().Length;
@@ -139,7 +142,7 @@ internal sealed class CallMetrics(bool measuresTime)
             {
                 if (Interlocked.Read(ref handled[code]) is var count && (count > 0 || code == 0))
                 {
-                    // Go writes one of them with one l.
+                    // Go spells this code with one l.
                     string name = code == (int)StatusCode.Cancelled ? "Canceled" : ((StatusCode)code).ToString();
                     text.Sample("grpc_server_handled_total", count, [("grpc_code", name), .. Labels]);
                 }

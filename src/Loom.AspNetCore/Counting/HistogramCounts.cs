@@ -1,14 +1,17 @@
 namespace Loom.AspNetCore.Counting;
 
-/// <summary>A histogram of seconds: recorded from any thread without a lock, read as it is.</summary>
+/// <summary>
+/// A histogram of durations in seconds. Any thread can record a value without a lock, so a read may see a value in the
+/// counts that is not in the sum yet.
+/// </summary>
 internal sealed class HistogramCounts(IReadOnlyList<double> bounds)
 {
     private const double Nano = 1e9;
 
-    // One more than bounds: what is above the last.
+    // There is one more count than bounds, for the values above the last bound.
     private readonly long[] counts = new long[bounds.Count + 1];
 
-    // A long would overflow when a million jobs have waited three hours each.
+    // The sum is a double, because a long would overflow when a million jobs have waited three hours each.
     private double nanoseconds;
 
     public IReadOnlyList<double> Bounds => bounds;
@@ -32,7 +35,9 @@ internal sealed class HistogramCounts(IReadOnlyList<double> bounds)
         } while (!Interlocked.CompareExchange(ref nanoseconds, seen + more, seen).Equals(seen));
     }
 
-    /// <summary>How many were at or below each bound, and, last, how many there were.</summary>
+    /// <summary>
+    /// Returns for each bound how many values were at or below it, followed by the number of all values.
+    /// </summary>
     public long[] Cumulative()
     {
         long[] cumulative = new long[counts.Length];

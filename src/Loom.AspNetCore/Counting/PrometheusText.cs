@@ -4,7 +4,8 @@ using System.Text;
 namespace Loom.AspNetCore.Counting;
 
 /// <summary>
-/// Metrics in Prometheus' text format, version 0.0.4. A family is begun once, then its samples follow.
+/// Builds metrics in Prometheus' text format, version 0.0.4. Call <see cref="Begin"/> once for each family of metrics,
+/// and then add its samples.
 /// </summary>
 internal sealed class PrometheusText
 {

@@ -3,10 +3,13 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-// What root may do to jobs and queues.
+// The dashboard's actions on jobs and queues, which only root may take.
 internal sealed partial class DashboardActions
 {
-    /// <summary>An <c>action</c> on a <c>queue</c>, on its schedule <c>id</c>, or on its jobs: one <c>id</c> in each line.</summary>
+    /// <summary>
+    /// Previews or applies the request's <c>action</c> on its <c>queue</c>, and returns the effect in words. The field
+    /// <c>id</c> names a schedule, or jobs with one id in each line.
+    /// </summary>
     public async Task<JsonObject> SteerAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
@@ -17,7 +20,7 @@ internal sealed partial class DashboardActions
         {
             await apply();
 
-            // The id of a job is part of a key, and events name no keys.
+            // The id of a job is not logged, because it is part of a key, and events name no keys.
             Log(connection, $"Jobs: {action} in the queue {queue.Name}");
         }
 
@@ -67,7 +70,10 @@ internal sealed partial class DashboardActions
             ),
         };
 
-    /// <summary>If the action does not fit one of the jobs, it is refused for all.</summary>
+    /// <summary>
+    /// Returns the effect of an action on each job that the request names, and a function that applies it. If the
+    /// action does not fit one of the jobs, it is refused for all.
+    /// </summary>
     private static async Task<(string, Func<Task>)> PlanEachAsync(
         DashboardCall call,
         JobQueue queue,
@@ -75,7 +81,7 @@ internal sealed partial class DashboardActions
         Func<string, CancellationToken, Task<bool>> change
     )
     {
-        // A line break is in no id, so what follows the last row is refused.
+        // With more ids than a page has rows, the last part keeps its line breaks. No id has one, so it is refused.
         string[] ids = [.. call.Text("id").Split('\n', DashboardJobList.Rows).Distinct()];
         List<string> effects = [];
         foreach (string id in ids)

@@ -4,10 +4,13 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-// What root may do to a job that does not get on by itself: send a signal, skip an undo, or end it by force.
+// The actions that root may take on a job that is stuck: send a signal, skip an undo, or terminate the job.
 internal sealed partial class DashboardActions
 {
-    /// <summary>The dialog makes a <c>signalId</c>, so a second click after a lost answer sends no second signal.</summary>
+    /// <summary>
+    /// Returns the effect of sending a signal to a job, and a function that sends it. The browser's dialog chooses the
+    /// <c>signalId</c>, so a second click after a lost response sends no second signal.
+    /// </summary>
     private static async Task<(string, Func<Task>)> PlanSignalAsync(DashboardCall call, JobQueue queue)
     {
         StoredJob job = await DashboardJob.RequireAsync(queue, call.Text("id"), call.Token);

@@ -9,12 +9,18 @@ using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>What root may do on the dashboard. A call is a dry run unless it says <c>"apply": true</c>.</summary>
+/// <summary>
+/// Carries out the changes that root can make on the dashboard: to members, settings, leadership and jobs. A call is a
+/// dry run unless it says <c>"apply": true</c>.
+/// </summary>
 internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The changes of <c>loom member</c>: add, promote, demote, remove, replace and update.</summary>
+    /// <summary>
+    /// Previews or applies a membership change, as <c>loom member</c> does: add, promote, demote, remove, replace or
+    /// update.
+    /// </summary>
     public async Task<JsonObject> ChangeAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
@@ -49,7 +55,7 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
         return response;
     }
 
-    /// <summary>What <c>loom config get</c> shows. Every user may see it.</summary>
+    /// <summary>Returns the settings that <c>loom config get</c> shows. Every user may see them.</summary>
     public static JsonObject Settings(DashboardCall call) =>
         new()
         {
@@ -64,7 +70,7 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
             ),
         };
 
-    /// <summary>The change of <c>loom config set</c>.</summary>
+    /// <summary>Previews or applies the change of one setting, as <c>loom config set</c> does.</summary>
     public async Task<JsonObject> SetAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
@@ -92,10 +98,14 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
         };
     }
 
-    /// <summary>Any member takes the call, and asks the leader to hand over to the voter <c>id</c>.</summary>
+    /// <summary>
+    /// Previews or applies a transfer of leadership to the voter <c>id</c>. Any member takes the call, and asks the
+    /// leader to hand over.
+    /// </summary>
     public async Task<JsonObject> TransferAsync(DashboardCall call, ConnectionInfo connection)
     {
-        // As the store does for this call: a role that was revoked a moment ago elsewhere counts no more.
+        // Check again after a read barrier, as the store does for this call, so that a role which was just revoked
+        // through another member no longer counts.
         await call.Store.Auth.RequireRootAsync(call.Token);
         await call.Store.ReadBarrierAsync(call.Token);
         await call.Store.Auth.RequireRootAsync(call.Token);
@@ -137,7 +147,8 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
             MemberId successor = call.Member("successor");
             step.Kind = "remove";
 
-            // Promoting a voter changes nothing. What is left would be a removal that was not asked for.
+            // Refuse a successor that is a voter. Promoting it would change nothing, which would leave a plain removal
+            // that the user did not ask for.
             return store.Status.Configuration.Find(successor)?.Role == MemberRole.Voter
                 ? throw DashboardRefusal.Wrong("The successor is a voter already. Choose a standby or a learner.")
                 : [new MemberChange { Kind = "promote", Id = successor.Value }, step];

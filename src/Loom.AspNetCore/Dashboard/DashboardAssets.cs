@@ -4,7 +4,10 @@ using System.IO.Hashing;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The files of the dashboard, from the assembly's resources. Each is read and compressed at its first request.</summary>
+/// <summary>
+/// Serves the static files of the dashboard from the assembly's resources. Each is read and compressed at its first
+/// request.
+/// </summary>
 internal static class DashboardAssets
 {
     public const string Index = "index.html";
@@ -24,7 +27,7 @@ internal static class DashboardAssets
             throw new DashboardRefusal(StatusCodes.Status404NotFound, "The page has no such file. Open /loom.");
         }
 
-        // The browser asks each time, so an upgraded member never runs old scripts.
+        // The browser must revalidate its copy each time, so that it never runs old scripts against an upgraded member.
         Asset asset = found.Value;
         response.Headers.CacheControl = "no-cache";
         response.Headers.Vary = "accept-encoding";

@@ -7,19 +7,22 @@ using Loom.AspNetCore.Etcd.Gateway;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>One call of the dashboard: who asks, and the JSON object that was sent. Keys and values are base64.</summary>
-/// <param name="Store">The store as the caller sees it.</param>
-/// <param name="Body">What was sent. A field that is absent is empty.</param>
-/// <param name="Token">The caller has left, or the call has taken too long.</param>
+/// <summary>
+/// One API call from the dashboard's page: the caller, and the JSON object that was sent. Keys and values of the store
+/// are sent as base64.
+/// </summary>
+/// <param name="Store">The view of the store with the caller's rights.</param>
+/// <param name="Body">The JSON object that was sent. A field that is absent reads as empty.</param>
+/// <param name="Token">Is cancelled when the caller has disconnected, or the call has taken too long.</param>
 internal sealed record DashboardCall(ILoomReplica Store, JsonElement Body, CancellationToken Token)
 {
-    // Two of the longest keys fit.
+    // The max size of a call's body. Two keys of the max length fit.
     private const int MostBytes = 192 * 1024;
 
-    // A call is one flat object of a few fields.
+    // The max number of JSON values in a body. A call is one flat object with a few fields.
     private const int MostValues = 64;
 
-    /// <summary>The part of the member's room for requests that one call may take.</summary>
+    /// <summary>Returns the member's memory budget for requests, with the smaller limits of a dashboard call.</summary>
     public static RequestBudget Within(RequestBudget budget) => budget.With(MostBytes, MostValues);
 
     public static async Task<JsonElement> ReadBodyAsync(JsonBody sent, CancellationToken token)
@@ -49,8 +52,11 @@ internal sealed record DashboardCall(ILoomReplica Store, JsonElement Body, Cance
 
     public static string Base64(ReadOnlyMemory<byte> bytes) => Convert.ToBase64String(bytes.Span);
 
-    /// <summary>Also true while the store has no users.</summary>
-    /// <exception cref="LoomException">The caller is not logged in, or this member knows no users yet.</exception>
+    /// <summary>
+    /// Returns whether the caller has root's rights, which every caller has while users are not enabled.
+    /// </summary>
+    /// <exception cref="LoomException">The caller is not logged in, or this member has no data and so knows no users
+    /// yet.</exception>
     public static async ValueTask<bool> IsRootAsync(ILoomReplica caller, CancellationToken token)
     {
         try

@@ -6,10 +6,16 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The past of the charts: what each member has kept of its own writes, added up by datacenter.</summary>
+/// <summary>
+/// Provides the past data of the dashboard's charts. It gathers the write history that each member keeps of itself, and
+/// adds it up by datacenter.
+/// </summary>
 internal sealed class DashboardCharts
 {
-    /// <summary>The spans that the page offers, in seconds. Each is gathered by itself, so there are no others.</summary>
+    /// <summary>
+    /// The time spans that the page offers, in seconds. No others are allowed, because each span is gathered and cached
+    /// separately.
+    /// </summary>
     private static readonly int[] Spans = [300, 3600, 6 * 3600, 24 * 3600];
 
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(5);
@@ -27,14 +33,18 @@ internal sealed class DashboardCharts
         );
     }
 
-    /// <summary>Every user may see it, like the figures of the stream.</summary>
+    /// <summary>
+    /// Returns each datacenter's write rate and p99 latency over the last <c>seconds</c>. Every user may see them, like
+    /// the figures of the live stream.
+    /// </summary>
     public async Task<JsonObject> ReadAsync(DashboardCall call)
     {
         long seconds = call.Number("seconds");
         SharedResult<Gathered> shared = gathered.GetValueOrDefault(seconds)
             ?? throw DashboardRefusal.Wrong($"The field 'seconds' must be one of {string.Join(", ", Spans)}.");
 
-        // A member without data knows no users yet. It must not pass on what the other members tell it.
+        // This throws on a member without data. It knows no users yet, so it must not pass on what the other members
+        // tell it.
         _ = await DashboardCall.IsRootAsync(call.Store, call.Token);
         Gathered past = await shared.GetAsync(call.Token);
         return new JsonObject
@@ -65,7 +75,7 @@ internal sealed class DashboardCharts
         BinaryPrimitives.WriteInt32LittleEndian(request, seconds);
         Gathered past = new(Environment.TickCount64, [], []);
 
-        // An observer can ask no member.
+        // An observer cannot call the members.
         IReadOnlyList<MemberResponse> responses = store.Status.Raft.IsObserver
             ? []
             : await store.Cluster.Rpc.CallAllAsync(DashboardRpcHandlers.HistoryTopic, request, Timeout, stopping);
@@ -86,7 +96,10 @@ internal sealed class DashboardCharts
         return past;
     }
 
-    /// <summary>Percentiles cannot be added, so a datacenter has that of its slowest member.</summary>
+    /// <summary>
+    /// Adds one member's steps to those of its datacenter. Percentiles cannot be added, so a datacenter gets the p99 of
+    /// its slowest member.
+    /// </summary>
     private static void Add(List<WriteStep> sum, JsonArray steps)
     {
         foreach ((int i, JsonNode? step) in steps.Take(WriteHistory.Steps).Index())
@@ -100,8 +113,9 @@ internal sealed class DashboardCharts
         }
     }
 
+    /// <summary>The write history of all members over one time span.</summary>
     /// <param name="Asked">When the newest step ended, by <see cref="Environment.TickCount64"/>.</param>
-    /// <param name="Datacenters">The steps of each, the newest first.</param>
-    /// <param name="Missing">Members that did not respond, or whose version keeps no history.</param>
+    /// <param name="Datacenters">The steps of each datacenter, the newest first.</param>
+    /// <param name="Missing">The members that did not respond, or whose version keeps no history.</param>
     private sealed record Gathered(long Asked, Dictionary<string, List<WriteStep>> Datacenters, List<string> Missing);
 }

@@ -7,8 +7,8 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// What <c>loom doctor</c> finds, with each member's backups and certificates. It names paths and settings, so only root
-/// may see it or cause an examination.
+/// Shows the findings of <c>loom doctor</c> on the dashboard, with each member's backups and certificates. They name
+/// paths and settings, so only root may see them or cause an examination.
 /// </summary>
 internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stopping)
 {
@@ -53,7 +53,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
             ["fix"] = finding.Check.Fix,
         };
 
-    /// <summary>Null: the member has no schedule.</summary>
+    /// <summary>Describes a member's scheduled backups, or returns null if the member has no schedule.</summary>
     private static JsonObject? BackupsOf(Examined one)
     {
         string Setting(string name) => one.Root.Settings.GetValueOrDefault(name, "");

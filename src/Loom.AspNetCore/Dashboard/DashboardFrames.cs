@@ -8,12 +8,17 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>One second of the stream, as events that are ready to send.</summary>
-/// <param name="ForUsers">What every user may see.</param>
-/// <param name="ForRoot">The same, and which workers run jobs.</param>
+/// <summary>
+/// One update of the dashboard's live stream, as server-sent events that are ready to send. There is one each second.
+/// </summary>
+/// <param name="ForUsers">The event that every user may see.</param>
+/// <param name="ForRoot">The event for root, which also says which workers run jobs.</param>
 internal sealed record PageFrame(byte[] ForUsers, byte[] ForRoot);
 
-/// <summary>Puts this member's status and the reports of all members into an event. The browser does the arithmetic.</summary>
+/// <summary>
+/// Builds the frames of the dashboard's live stream from this member's status and the reports of all members. A frame
+/// holds raw counts, and the browser does the arithmetic.
+/// </summary>
 internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresses)
 {
     public static JsonObject Describe(Member member) =>
@@ -26,7 +31,9 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["peerUrls"] = DashboardCall.List(member.PeerUrls.Select(url => (JsonNode)url)),
         };
 
-    /// <summary>Null: the member did not respond, or not with a JSON object.</summary>
+    /// <summary>
+    /// Parses a member's response as a JSON object. Returns null if the member did not respond, or sent something else.
+    /// </summary>
     public static JsonObject? Parse(MemberResponse? response)
     {
         try
@@ -48,10 +55,12 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
         return new PageFrame(forUsers, Event(frame));
     }
 
-    /// <summary>Only what <c>loom status</c> tells of this member.</summary>
+    /// <summary>
+    /// Returns an event without the reports of members. It has only what <c>loom status</c> tells of this member.
+    /// </summary>
     public byte[] Bare() => Event(Status(new Dictionary<MemberId, MemberStats>()));
 
-    // The writer escapes line breaks, so the text is one line.
+    // A server-sent event's data must be one line. It is, because the JSON writer escapes line breaks.
     private static byte[] Event(JsonObject frame) => Encoding.UTF8.GetBytes($"data: {frame.ToJsonString()}\n\n");
 
     private JsonObject Status(IReadOnlyDictionary<MemberId, MemberStats> stats)

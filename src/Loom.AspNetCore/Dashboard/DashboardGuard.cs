@@ -3,10 +3,16 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>Keeps the pages of other sites away from this one. <c>--cors</c> opens nothing here.</summary>
+/// <summary>
+/// Protects the dashboard against the pages of other sites: cross-site requests, framing and DNS rebinding.
+/// <c>--cors</c> does not relax these checks.
+/// </summary>
 internal sealed class DashboardGuard(ILoomReplica store, IReadOnlyCollection<string> hosts)
 {
-    /// <summary>A form cannot send it. A script of another origin must ask first, and gets no permission.</summary>
+    /// <summary>
+    /// The header that each API call must have. An HTML form cannot send it, and a script of another origin would need
+    /// a CORS preflight, which is never granted.
+    /// </summary>
     public const string Mark = "x-loom-page";
 
     private const string Policy =
@@ -24,8 +30,9 @@ internal sealed class DashboardGuard(ILoomReplica store, IReadOnlyCollection<str
     }
 
     /// <summary>
-    /// Another site can make its own name resolve to this machine (DNS rebinding). Its script then has the origin of
-    /// this dashboard. Only the Host header shows that. With TLS, the browser has checked the name against the certificate.
+    /// Refuses a request whose Host header is not a known name of this member. Another site can make its own name
+    /// resolve to this machine (DNS rebinding), and its script then has the origin of this dashboard. Only the Host
+    /// header reveals that. With TLS any name passes, because the browser has checked it against the certificate.
     /// </summary>
     public void RequireKnownHost(HttpContext context)
     {
@@ -48,10 +55,14 @@ internal sealed class DashboardGuard(ILoomReplica store, IReadOnlyCollection<str
         }
     }
 
-    /// <summary>For every call that reads or changes the store.</summary>
+    /// <summary>
+    /// Refuses a request unless it is a POST from the dashboard's own origin with the header <see cref="Mark"/>. Every
+    /// call that reads or changes the store must pass this check.
+    /// </summary>
     public static void RequireOwnPage(HttpRequest request)
     {
-        // Browsers send Sec-Fetch-Site only with TLS and to localhost. It comes first, because a proxy may change Host.
+        // Browsers send Sec-Fetch-Site only with TLS and to localhost. Where it is sent it takes precedence over
+        // Origin, because a proxy may change the Host that Origin is compared with.
         string site = request.Headers["Sec-Fetch-Site"].ToString();
         string origin = request.Headers.Origin.ToString();
         bool isOwn =

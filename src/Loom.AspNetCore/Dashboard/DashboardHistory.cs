@@ -3,15 +3,19 @@ using System.Text.Json.Nodes;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// The versions of a key, newest first. Each is read at the revision before the next one. Reads cannot find a deletion,
-/// so a watch for deletions leads from one life of the key to the one before.
+/// Lists the versions of a key, newest first. Each older version is found by reading at the revision just before the
+/// newer one. A read cannot find a deletion, so a watch for deletions leads back to the time before the key was
+/// deleted.
 /// </summary>
 internal static class DashboardHistory
 {
     private const int Rows = 20;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>One page, from the revision <c>upTo</c> (0: now) backwards. <c>next</c> is where the next one begins.</summary>
+    /// <summary>
+    /// Returns one page of versions, from the revision <c>upTo</c> backwards, or from now if that is 0. The field
+    /// <c>next</c> of the result is the <c>upTo</c> of the next page.
+    /// </summary>
     public static async Task<JsonObject> ReadAsync(DashboardCall call)
     {
         byte[] key = call.Bytes("key");
@@ -21,7 +25,7 @@ internal static class DashboardHistory
         List<JsonNode> rows = [];
         Stack<long>? deletions = null;
 
-        // The loop may read nothing. The caller must still be refused if the key is not theirs to read.
+        // This read only checks the caller's right to read the key, because the loop below may read nothing.
         _ = DashboardKeys.Count(call.Store, KeyRange.Single(key));
         while (at >= oldest && rows.Count < Rows)
         {
@@ -49,7 +53,10 @@ internal static class DashboardHistory
         };
     }
 
-    /// <summary>The last deletions in these revisions, as many as a page can show. The newest is on top.</summary>
+    /// <summary>
+    /// Returns the revisions of the key's last deletions in this range, as many as a page can show. The newest is on
+    /// top.
+    /// </summary>
     private static async Task<Stack<long>> DeletionsAsync(DashboardCall call, byte[] key, long from, long upTo)
     {
         Queue<long> found = [];
@@ -88,7 +95,10 @@ internal static class DashboardHistory
         }
     }
 
-    /// <summary>A watch says nothing when it has read all history. So the wait is short, and a mark is asked for.</summary>
+    /// <summary>
+    /// Waits at most 10 ms for the watch's next message. A watch sends nothing when it has read all history, so the
+    /// caller must then ask it for a progress mark.
+    /// </summary>
     private static async Task WaitAsync(LoomWatchStream watch, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();

@@ -3,14 +3,16 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>One job, with its data and its steps, read from this replica.</summary>
+/// <summary>
+/// Reads one job with its data and its steps from this replica, for the dashboard's page of that job.
+/// </summary>
 internal static class DashboardJob
 {
     private const int MostValueBytes = 64 * 1024;
     private const int MostSteps = 200;
     private const int LongestError = 4100;
 
-    // A child that has ended has two entries.
+    // The max number of stored entries that are read for one timeline. A child job that has ended has two.
     private const int MostEntries = 25_000;
 
     public static async Task<JsonObject> ReadAsync(DashboardCall call)
@@ -50,7 +52,10 @@ internal static class DashboardJob
     public static Task<IReadOnlyList<JobStep>> ListStepsAsync(DashboardCall call, string id) =>
         DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostEntries)).ListStepsAsync(id, call.Token);
 
-    /// <summary>The kinds of the open waits. The name of a wait is its kind, '#' and its number.</summary>
+    /// <summary>
+    /// Returns the kinds of the signals that the job is waiting for. The name of such a step is the kind, '#' and a
+    /// number.
+    /// </summary>
     public static IEnumerable<string> AwaitedSignals(IEnumerable<JobStep> steps) =>
         steps
             .Where(step => step is { Kind: JobStepKind.Signal, State: JobState.Waiting })
@@ -80,7 +85,10 @@ internal static class DashboardJob
                 ["size"] = bytes.Length,
             };
 
-    /// <summary>Of a long timeline, the steps that need attention. Without <c>total</c>: it cannot be read.</summary>
+    /// <summary>
+    /// Returns the job's steps for its timeline. Of more than 200, it prefers those that need attention. If the steps
+    /// cannot be read, the result has a <c>problem</c> and no <c>total</c>.
+    /// </summary>
     private static async Task<JsonObject> StepsAsync(DashboardCall call, string id)
     {
         try

@@ -3,18 +3,22 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The jobs of a queue that match a filter, read from this replica.</summary>
+/// <summary>Lists the jobs of a queue that match a filter, from this replica.</summary>
 internal static class DashboardJobList
 {
     public const int Rows = 100;
 
-    // A search that has read so many jobs returns what it has found.
+    // A search that has read this many jobs stops, and returns what it has found.
     private const int MostRead = 10_000;
 
-    // The store sorts all keys of a list for each read. So a longer list comes in the order of its ids.
+    // The max length of a list that is sorted newest first. The store sorts all its keys for each read, so a longer
+    // list comes in the order of its ids.
     private const int MostSorted = 100_000;
 
-    /// <summary>One page, after <c>skip</c> jobs. <c>total</c> counts the state and the prefix, and no other filter.</summary>
+    /// <summary>
+    /// Returns one page of jobs, after skipping <c>skip</c> of them. The field <c>total</c> counts the jobs that match
+    /// the state and the id prefix, and ignores the other filters.
+    /// </summary>
     public static async Task<JsonObject> ReadAsync(DashboardCall call)
     {
         JobFilter filter = FilterOf(call);
@@ -35,7 +39,7 @@ internal static class DashboardJobList
         };
     }
 
-    /// <summary>How many jobs match, for a sentence.</summary>
+    /// <summary>Returns the number of matching jobs as text for a sentence, such as "12" or "at least 900".</summary>
     public static async Task<string> CountAsync(DashboardCall call)
     {
         (List<JobInfo> jobs, bool isCut) = await SearchAsync(call, newestFirst: false, int.MaxValue);

@@ -3,7 +3,7 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>Queues, their schedules and their workers, read from this replica.</summary>
+/// <summary>Lists the job queues, their schedules and their workers for the dashboard, from this replica.</summary>
 internal static class DashboardJobs
 {
     public const int LongestId = 512;
@@ -15,7 +15,10 @@ internal static class DashboardJobs
     private const int LongestText = 200;
     private const int MostBytes = 32 << 20;
 
-    /// <summary>All queues, or the one named <c>queue</c>: a user may have the right to read only that.</summary>
+    /// <summary>
+    /// Returns the counts and limits of all queues, or only of the one named in <c>queue</c>, because a user may have
+    /// the right to read only that one.
+    /// </summary>
     public static async Task<JsonObject> QueuesAsync(DashboardCall call)
     {
         (List<string> names, bool more) = call.Text("queue") is { Length: > 0 } one
@@ -50,7 +53,7 @@ internal static class DashboardJobs
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = more };
     }
 
-    /// <summary>The first schedules of <c>queue</c> by name.</summary>
+    /// <summary>Returns the first 100 schedules of <c>queue</c>, ordered by name.</summary>
     public static JsonObject Schedules(DashboardCall call)
     {
         JobKeys.Family family = Queue(call, QueueSurvey.Local(call.Store)).Keys.Schedule;
@@ -71,7 +74,10 @@ internal static class DashboardJobs
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.HasMore };
     }
 
-    /// <summary>The workers of <c>queue</c>. Processes may share a name, so their jobs are counted by the worker's id.</summary>
+    /// <summary>
+    /// Returns the workers of <c>queue</c>. Processes may share a name, so their running jobs are counted by the
+    /// worker's id.
+    /// </summary>
     public static async Task<JsonObject> WorkersAsync(DashboardCall call)
     {
         JobQueue queue = Queue(call, QueueSurvey.Local(call.Store));
@@ -98,7 +104,10 @@ internal static class DashboardJobs
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.HasMore };
     }
 
-    /// <summary>For the map: how many jobs the workers of each name run now. Null: there is no queue.</summary>
+    /// <summary>
+    /// Returns how many jobs the workers of each name are running, for the dashboard's map. Returns null if there is no
+    /// queue.
+    /// </summary>
     public static JsonObject? Workers(ILoomReplica store)
     {
         List<string> queues = QueueSurvey.NamesOf(store).Names;
@@ -118,7 +127,10 @@ internal static class DashboardJobs
         return queues.Count > 0 ? workers : null;
     }
 
-    /// <summary>Local reads, which throw <see cref="OperationCanceledException"/> once they have given too much.</summary>
+    /// <summary>
+    /// Returns a runner of local reads that throws <see cref="OperationCanceledException"/> once its reads have
+    /// returned more than <paramref name="mostKeys"/> keys or 32 MiB.
+    /// </summary>
     public static TransactionRunner Bounded(DashboardCall call, int mostKeys)
     {
         (long keys, long bytes) = (0, 0);
@@ -141,7 +153,9 @@ internal static class DashboardJobs
     public static JobQueue Queue(DashboardCall call, TransactionRunner run) =>
         Queue(call.Text("queue"), run, call.Store.Time);
 
-    /// <summary>Any client may have written a record, so its texts have no bound of their own.</summary>
+    /// <summary>
+    /// Shortens a text for display. Any client may have written a job's record, so its texts can have any length.
+    /// </summary>
     public static string? Cut(string? text, int most = LongestText) => text?.Length > most ? text[..most] + "…" : text;
 
     public static string? FirstLine(string? text) => Cut(text)?.Split('\r', '\n')[0];

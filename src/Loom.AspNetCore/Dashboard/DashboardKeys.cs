@@ -3,7 +3,10 @@ using Loom.AspNetCore.Records;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The key browser. All reads are local and are the caller's own, so the store checks them.</summary>
+/// <summary>
+/// Serves the dashboard's key browser. All reads are local and use the caller's view of the store, which checks the
+/// rights.
+/// </summary>
 internal static class DashboardKeys
 {
     public const int MostValueBytes = 256 * 1024;
@@ -12,8 +15,9 @@ internal static class DashboardKeys
     private const int PreviewBytes = 120;
 
     /// <summary>
-    /// One page of the keys that begin with <c>prefix</c>, or of those up to <c>end</c>. It begins at <c>from</c>.
-    /// The keys under a prefix that go on with a '/' are one row, a folder. The records of a map have no folders.
+    /// Returns one page of the keys that start with <c>prefix</c>, or of the range from there to <c>end</c>. The page
+    /// starts at <c>from</c>. Under a prefix, keys that are equal up to the next '/' become one row, a folder. The
+    /// records of a map are not grouped into folders.
     /// </summary>
     public static JsonObject List(DashboardCall call)
     {
@@ -48,7 +52,10 @@ internal static class DashboardKeys
         return Page(rows, total, null);
     }
 
-    /// <summary>A key's value at a revision, or now. A longer value is cut, and <c>size</c> shows that.</summary>
+    /// <summary>
+    /// Returns a key's value at <c>revision</c>, or its current value. A value is cut at 256 KiB, and <c>size</c> has
+    /// its full length.
+    /// </summary>
     public static JsonObject Value(DashboardCall call) =>
         At(call.Store, call.Bytes("key"), call.Number("revision")) is { } pair
             ? Row(pair, MostValueBytes)
@@ -81,7 +88,10 @@ internal static class DashboardKeys
     public static KeyValue? First(ILoomReplica store, KeyRange range) =>
         store.Range(new RangeQuery(range) { Limit = 1, KeysOnly = true }).KeyValues is [KeyValue pair] ? pair : null;
 
-    /// <summary>Null: nothing is left. An end of one zero byte means that the range has none.</summary>
+    /// <summary>
+    /// Returns the part of a range that starts at <paramref name="from"/>, or null if nothing is left. An end of one
+    /// zero byte means that the range has no end.
+    /// </summary>
     private static KeyRange? Rest(KeyRange all, ReadOnlyMemory<byte> from) =>
         all.End.Span is [0] || from.Span.SequenceCompareTo(all.End.Span) < 0 ? all with { Start = from } : null;
 

@@ -4,7 +4,8 @@ using Loom.Raft;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Watches, leases, locks and events. Members serve these requests without checking a user, so each row is checked here.
+/// Lists watches, leases, locks and events for the dashboard. Members answer these internal requests without checking a
+/// user, so this class checks the caller's right to see each row.
 /// </summary>
 internal sealed class DashboardLists(ILoomReplica store)
 {
@@ -12,7 +13,7 @@ internal sealed class DashboardLists(ILoomReplica store)
     private const int MostEvents = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The watches of all members, on ranges that the caller may read.</summary>
+    /// <summary>Returns the watches of all members, as far as the caller may read their ranges.</summary>
     public async Task<JsonObject> WatchesAsync(DashboardCall call)
     {
         IReadOnlyList<MemberResponse> responses = await store.Cluster.Rpc.CallAllAsync(
@@ -52,7 +53,10 @@ internal sealed class DashboardLists(ILoomReplica store)
         };
     }
 
-    /// <summary>A user sees a lease through a key that the user may read, and sees nothing else of its keys or owner.</summary>
+    /// <summary>
+    /// Returns the leases that the caller may see. A user other than root sees a lease only if it has a key that the
+    /// user may read, and sees neither its other keys nor its owner.
+    /// </summary>
     public async Task<JsonObject> LeasesAsync(DashboardCall call)
     {
         JsonObject list = await AskHereAsync("loom.page.leases", call);
@@ -83,7 +87,9 @@ internal sealed class DashboardLists(ILoomReplica store)
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = (bool?)list["more"] };
     }
 
-    /// <summary>Each lock or election with its first claims. The oldest claim holds it.</summary>
+    /// <summary>
+    /// Returns each lock or election that the caller may read, with its first claims. The oldest claim is the holder.
+    /// </summary>
     public async Task<JsonObject> LocksAsync(DashboardCall call)
     {
         JsonObject list = await AskHereAsync("loom.page.locks", call);
@@ -116,7 +122,9 @@ internal sealed class DashboardLists(ILoomReplica store)
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = (bool?)list["more"] };
     }
 
-    /// <summary>The newest events of the last day, for root: they may name users and keys.</summary>
+    /// <summary>
+    /// Returns the newest events of the last day. Only root may see them, because they may name users and keys.
+    /// </summary>
     public async Task<JsonObject> EventsAsync(DashboardCall call)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
@@ -146,7 +154,9 @@ internal sealed class DashboardLists(ILoomReplica store)
 
     private static byte[] Bytes(JsonNode? base64) => Convert.FromBase64String((string?)base64 ?? "");
 
-    /// <summary>Takes the rows out of the response, so that they can go into another.</summary>
+    /// <summary>
+    /// Detaches the rows from a response and returns them, so that they can be added to another JSON document.
+    /// </summary>
     private static JsonObject[] RowsOf(JsonObject list)
     {
         JsonArray rows = list["rows"] as JsonArray ?? [];
@@ -155,7 +165,9 @@ internal sealed class DashboardLists(ILoomReplica store)
         return taken;
     }
 
-    /// <summary>Asks the store's own rule, and reads nothing.</summary>
+    /// <summary>
+    /// Returns whether the caller may read a range. It uses the store's own permission check, and reads no key.
+    /// </summary>
     private static async ValueTask<bool> MayReadAsync(DashboardCall call, KeyRange range)
     {
         LoomWatchStream validator = call.Store.OpenWatches();
@@ -175,7 +187,7 @@ internal sealed class DashboardLists(ILoomReplica store)
 
     private async Task<JsonObject> AskHereAsync(string topic, DashboardCall call)
     {
-        // A member that knows no users yet refuses here.
+        // This throws on a member that has no data, and so knows no users yet.
         _ = await DashboardCall.IsRootAsync(call.Store, call.Token);
         MemberResponse response = await store.Cluster.Rpc.CallAsync(
             store.Status.Raft.MemberId,

@@ -4,12 +4,17 @@ using Loom.AspNetCore.Etcd;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The dashboard's user gets the same token as any client of etcd's API. Without a quorum the token counts only here.</summary>
+/// <summary>
+/// Logs a user of the dashboard in. The user gets the same token as any client of etcd's API. Without a quorum, the
+/// token is valid only on this member.
+/// </summary>
 internal sealed class DashboardLogin(Logins logins)
 {
     private const int MostGrants = 200;
 
-    /// <summary>The ranges that a user may read. The store tells them only to that user, and to root.</summary>
+    /// <summary>
+    /// Returns the key ranges that <c>user</c> may read. The store reveals them only to that user and to root.
+    /// </summary>
     public static async Task<JsonObject> GrantsAsync(DashboardCall call)
     {
         List<KeyRange> ranges = [];

@@ -9,8 +9,8 @@ namespace Loom.AspNetCore.Dashboard;
 internal static class DashboardRecords
 {
     /// <summary>
-    /// If the key is a record, adds <c>record</c> to its row. The row's value is then the readable JSON without the mark of
-    /// its version, and <c>shownSize</c> is the length of all that JSON.
+    /// Adds the field <c>record</c> to a row if its key is a record of a map, and returns the row. The row's value is
+    /// then the readable JSON without its version mark, and <c>shownSize</c> is the full length of that JSON.
     /// </summary>
     public static JsonObject Describe(JsonObject row, KeyValue pair, int valueBytes)
     {
@@ -39,8 +39,9 @@ internal static class DashboardRecords
     }
 
     /// <summary>
-    /// Returns the keys that begin with the prefix. If there are none, and it names a record as people write it, such as
-    /// <c>customers/r/42</c>, returns that record, or those whose tuples begin with these parts.
+    /// Returns the range of the keys that start with the prefix. If there are none, and the prefix names a record as
+    /// people write it, such as <c>customers/r/42</c>, it returns the range of that record, or of the records whose
+    /// tuple keys start with these parts.
     /// </summary>
     public static KeyRange Search(ILoomReplica store, byte[] prefix)
     {

@@ -1,6 +1,6 @@
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The dashboard's own response to a request that it does not serve. The message is shown to the user.</summary>
+/// <summary>Ends a request that the dashboard refuses, with an HTTP status. The message is shown to the user.</summary>
 internal sealed class DashboardRefusal(int status, string message) : Exception(message)
 {
     public int Status => status;
@@ -8,7 +8,8 @@ internal sealed class DashboardRefusal(int status, string message) : Exception(m
     public static DashboardRefusal Wrong(string why) =>
         new(StatusCodes.Status400BadRequest, $"{why} Nothing was changed.");
 
-    /// <param name="what">What fills the member's memory: requests or responses.</param>
+    /// <summary>Returns the refusal for a member whose memory budget is used up, with status 429.</summary>
+    /// <param name="what">The word for what fills the memory: "requests" or "responses".</param>
     public static DashboardRefusal Busy(string what) =>
         new(
             StatusCodes.Status429TooManyRequests,

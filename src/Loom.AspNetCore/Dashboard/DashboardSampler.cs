@@ -6,16 +6,16 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Asks all members for their report, at most once a second, for all open pages together. It has no loop of its own.
-/// The first page that wants the next frame starts the round, and the others wait for the same one. So nothing runs
-/// while no page is open.
+/// Asks all members for their reports and builds a frame from them, at most once a second for all open pages together.
 /// </summary>
+/// <remarks>It has no loop of its own. The first page that wants the next frame starts a round, and the others wait for
+/// the same round. So nothing runs while no page is open.</remarks>
 internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frames)
 {
     private const long IntervalMilliseconds = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    // A frame waits no longer for a member. A later response goes into the next frame.
+    // How long a round waits for the members. A later response goes into the next frame.
     private static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(30);
     private static readonly TimeSpan LaterWait = TimeSpan.FromMilliseconds(400);
 
@@ -29,10 +29,13 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     private PageFrame? newest;
     private long began;
 
-    // What was committed when the round before began. A member that is current has applied it by now.
+    // The commit index at the start of the previous round. A member that keeps up has applied that far by now.
     private long dueIndex;
 
-    /// <summary>A frame that is newer than <paramref name="seen"/>. A page that is slow skips frames.</summary>
+    /// <summary>
+    /// Returns a frame that is newer than <paramref name="seen"/>, and waits for one if needed. A slow page skips
+    /// frames.
+    /// </summary>
     public Task<PageFrame> NextAsync(PageFrame? seen)
     {
         lock (gate)
@@ -46,7 +49,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
 
             if (round is null or { IsCompleted: true })
             {
-                // After a time without pages, the old responses count no more.
+                // If no page was open for a while, the old responses are stale and must be dropped.
                 bool isFirst = seen is null && !isFresh;
                 TimeSpan pause = TimeSpan.FromMilliseconds(
                     isFresh ? Math.Max(0, began + IntervalMilliseconds - now) : 0
@@ -76,7 +79,10 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         return frame;
     }
 
-    /// <summary>Each member has at most one request open. An observer can ask none.</summary>
+    /// <summary>
+    /// Asks each member for its report, unless an earlier request to it is still open. An observer cannot ask any
+    /// member.
+    /// </summary>
     private void Ask(bool isFirst)
     {
         Collect();
@@ -120,7 +126,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         }
         catch (LoomException)
         {
-            // A member that serves no reads still shows the map, which then says why.
+            // A member that serves no reads must still show the map, which then says what is wrong.
             return null;
         }
     }

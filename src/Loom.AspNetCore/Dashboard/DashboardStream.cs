@@ -2,7 +2,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The one stream of a page: server-sent events, a frame each second. The user is checked before each frame.</summary>
+/// <summary>
+/// Serves the live stream of an open dashboard page as server-sent events, one frame each second. The user's token is
+/// checked before each frame.
+/// </summary>
 internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler sampler, CancellationToken stopping)
 {
     // A browser that takes no frame in this time loses its stream.
@@ -10,9 +13,13 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
 
     private readonly StreamBudget budget = new();
 
-    /// <summary>Ends when the user's token does. The dashboard then connects again, and is told why.</summary>
-    /// <param name="context">The request.</param>
-    /// <param name="caller">Reads the token again, so that the stream ends with it.</param>
+    /// <summary>
+    /// Streams frames until the browser leaves or the user's token ends. In the second case the page reconnects, and is
+    /// then told why.
+    /// </summary>
+    /// <param name="context">The HTTP request.</param>
+    /// <param name="caller">Returns the caller's view of the store. It reads the token again each time, so that the
+    /// stream ends with the token.</param>
     public async Task RunAsync(HttpContext context, Func<ILoomReplica> caller)
     {
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(

@@ -9,13 +9,18 @@ using Loom.AspNetCore.Etcd.Translation;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The dashboard at <c>/loom</c>: its files, its one stream, and its calls under <c>/loom/api/</c> (decision 0043).</summary>
+/// <summary>
+/// Serves the dashboard at <c>/loom</c>: its files, its live stream, and its API calls under <c>/loom/api/</c>. It
+/// checks each request with <see cref="DashboardGuard"/>, identifies the user, and passes the call to the class that
+/// handles it (decision 0043).
+/// </summary>
 internal sealed class LoomDashboard
 {
     public const string Route = "/loom/{**rest}";
     private const string Api = "api/";
 
-    // Calls beyond this wait for their turn, within their timeout. A login and a stream take no turn.
+    // The max number of local reads that run at once. Others wait for their turn, within their timeout. A login and a
+    // stream do not count.
     private const int CallsAtOnce = 4;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
@@ -55,10 +60,11 @@ internal sealed class LoomDashboard
         actions = new DashboardActions(store, log);
     }
 
-    /// <param name="routes">With the services of the API.</param>
-    /// <param name="store">What is shown.</param>
-    /// <param name="hosts">More names under which the dashboard is served without TLS.</param>
-    /// <param name="budget">The memory for requests, which the rest of the API uses too.</param>
+    /// <summary>Adds the dashboard's route.</summary>
+    /// <param name="routes">The routes to add to. Their service provider must have the services of the API.</param>
+    /// <param name="store">The store that the dashboard shows.</param>
+    /// <param name="hosts">Further host names under which the dashboard is served without TLS.</param>
+    /// <param name="budget">The memory budget for requests, which the rest of the API uses too.</param>
     public static void Map(
         IEndpointRouteBuilder routes,
         ILoomReplica store,
@@ -66,7 +72,7 @@ internal sealed class LoomDashboard
         RequestBudget budget
     )
     {
-        // Made at the first request: in an application, the store is not open yet.
+        // The dashboard is created at the first request, because in an application the store is not open yet.
         Lazy<LoomDashboard> page = new(
             () => new(routes.ServiceProvider, store, hosts, budget),
             LazyThreadSafetyMode.PublicationOnly
@@ -74,7 +80,9 @@ internal sealed class LoomDashboard
         routes.Map(Route, context => page.Value.ServeAsync(context));
     }
 
-    /// <summary>The dashboard checks the origin of these requests itself.</summary>
+    /// <summary>
+    /// Returns whether a path belongs to the dashboard, which checks the origin of its requests itself.
+    /// </summary>
     public static bool Serves(PathString path) => path.StartsWithSegments("/loom", StringComparison.OrdinalIgnoreCase);
 
     private async Task ServeAsync(HttpContext context)
@@ -142,7 +150,8 @@ internal sealed class LoomDashboard
     private Task<JsonObject> RespondAsync(string name, DashboardCall call, ConnectionInfo connection) =>
         name switch
         {
-            // These wait for a quorum or for other members. They must not keep the local reads from their turn.
+            // These calls wait for a quorum or for other members. They take no turn, so that they cannot block local
+            // reads.
             "login" => login.LogInAsync(call, connection),
             "grants" => DashboardLogin.GrantsAsync(call),
             "change" => actions.ChangeAsync(call, connection),
@@ -192,11 +201,14 @@ internal sealed class LoomDashboard
         };
     }
 
-    /// <summary>Only a token counts. A browser shows its certificate for any page that asks.</summary>
+    /// <summary>
+    /// Returns the view of the store for the request's token. A client certificate does not count, because a browser
+    /// presents it for any page that asks.
+    /// </summary>
     private ILoomReplica CallerOf(HttpContext context) =>
         Callers.TokenOf(context.Request.Headers) is null ? anonymous : callers.For(context);
 
-    /// <summary>As plain text: a person reads it, on the dashboard or in place of it.</summary>
+    /// <summary>Sends an error as plain text, because a person reads it, on the dashboard or in place of it.</summary>
     private static Task RefuseAsync(HttpResponse response, Exception exception)
     {
         (response.StatusCode, string text) = exception switch

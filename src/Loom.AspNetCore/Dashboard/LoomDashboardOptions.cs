@@ -1,8 +1,9 @@
 namespace Loom.AspNetCore;
 
 /// <summary>
-/// The dashboard that <c>MapLoom</c> serves at <c>/loom</c>. Set these with <c>services.Configure&lt;LoomDashboardOptions&gt;</c>,
-/// under the store's name for a keyed store. They are read once, at the start.
+/// The settings of the dashboard that <c>MapLoom</c> serves at <c>/loom</c>. Set them with
+/// <c>services.Configure&lt;LoomDashboardOptions&gt;</c>, under the store's name for a keyed store. They are read once,
+/// at the start.
 /// </summary>
 public sealed class LoomDashboardOptions
 {

@@ -5,14 +5,15 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The response of one member in one round of the dashboard.</summary>
-/// <param name="response">To <see cref="DoctorRpc.Report"/>.</param>
-/// <param name="dueIndex">What was committed a round before the member was asked.</param>
+/// <summary>Holds what one member has reported in one round of <see cref="DashboardSampler"/>.</summary>
+/// <param name="response">The member's response to <see cref="DoctorRpc.Report"/>.</param>
+/// <param name="dueIndex">The commit index one round before the member was asked. A member that has not applied that
+/// far is behind.</param>
 internal sealed class MemberStats(MemberResponse response, long dueIndex)
 {
     /// <summary>
-    /// The fields of a report that each user's browser gets. A member may have no client port, and then no user can call its
-    /// status. So a field that the page does not show stays here.
+    /// The fields of a report that are sent to every user's browser. Fields that the page does not show are left out,
+    /// because a member may have no client port, and then no user could otherwise read its status.
     /// </summary>
     private static readonly string[] ShownFields =
     [
@@ -34,10 +35,10 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
 
     private static readonly string[] ShownFieldsOfMembers = ["id", "rtt_milliseconds", "match_index"];
 
-    /// <summary>Null: the member sent none.</summary>
+    /// <summary>The member's report, or null if it sent none.</summary>
     public MemberReport? Report { get; } = ReportJson.Read(response);
 
-    /// <summary>Why there is no <see cref="Report"/>.</summary>
+    /// <summary>The reason why there is no <see cref="Report"/>.</summary>
     public string? Problem => response.Problem;
 
     public bool IsBehind => Report is { Copy.EstimatedBytes: > 0 } || Report?.AppliedIndex < dueIndex;
@@ -48,7 +49,10 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
 
     public bool Hears(MemberId other) => Peers.Any(peer => peer.Id == other.Value);
 
-    /// <summary>The report for the browser. Its members are the others that this member hears.</summary>
+    /// <summary>
+    /// Returns the part of the report that the browser gets, or null if there is no report. Its <c>members</c> are the
+    /// other members that this member hears.
+    /// </summary>
     public JsonObject? Shown()
     {
         if (Report is null)

@@ -1,11 +1,11 @@
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Work that all open pages share. At most one run is under way, and its result or exception serves all callers for a
-/// while after its end. So the number of pages does not decide what the members must do.
+/// Caches the result of work that all open dashboard pages need, so that more pages cause no more load on the members.
+/// At most one run is under way, and its result or exception serves all callers for a while after it has ended.
 /// </summary>
-/// <param name="work">Must end by itself: a caller that leaves does not cancel it.</param>
-/// <param name="lifetime">How long a result serves.</param>
+/// <param name="work">The work. It must end by itself, because a caller that leaves does not cancel it.</param>
+/// <param name="lifetime">How long a result is reused.</param>
 /// <param name="time">The clock.</param>
 internal sealed class SharedResult<T>(Func<Task<T>> work, TimeSpan lifetime, TimeProvider time)
 {

@@ -1,6 +1,9 @@
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The open pages of one member. No user takes them all, and some are left for root. One more gets status 429.</summary>
+/// <summary>
+/// Limits how many dashboard pages are open at one member, so that no user takes all places and some are left for root.
+/// A page beyond a limit gets status 429.
+/// </summary>
 internal sealed class StreamBudget
 {
     private const int MostStreams = 100;
@@ -9,10 +12,11 @@ internal sealed class StreamBudget
 
     private readonly Lock gate = new();
 
-    // The user of each stream; null: root, or any caller while there are no users.
+    // The user of each open stream. Null stands for root, or for any caller while users are not enabled.
     private readonly List<string?> open = [];
 
-    /// <exception cref="DashboardRefusal">A bound is reached.</exception>
+    /// <summary>Takes a place for a stream of this user, who is null for root.</summary>
+    /// <exception cref="DashboardRefusal">A limit is reached.</exception>
     public void Take(string? user)
     {
         lock (gate)

@@ -2,10 +2,13 @@ using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Every code of the doctor. <c>loom explain</c> and docs/operate/doctor-findings.md show these texts.</summary>
+/// <summary>
+/// The catalog of all that the doctor can find, each with its code, cause and fix. <c>loom explain</c> and
+/// docs/operate/doctor-findings.md show these texts.
+/// </summary>
 internal static class Checks
 {
-    // The first field: each of the others adds itself.
+    // This must be the first field, because the initializer of each other field adds to it.
     private static readonly List<Check> Known = [];
 
     public static readonly Check EndpointDown = Add(

@@ -6,14 +6,18 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>
-/// The dates, rates and pauses of the clocks of members and observers. One wrong clock differs from all others, and each
-/// right one only from that one. So a finding needs most of the members that have measured.
+/// Finds clocks of members and observers that have a wrong date, run at a wrong rate, or were paused. One wrong clock
+/// differs from all others, and each right one differs only from that one. So a member's date or rate counts as wrong
+/// only if most of the members that have measured it say so.
 /// </summary>
 internal static class ClockRules
 {
     private const double LimitMilliseconds = 1000;
 
-    /// <summary>A healthy clock is far below this, so the operator hears of a fault before it is dangerous.</summary>
+    /// <summary>
+    /// The difference in rate, in percent, above which a clock is reported. A healthy clock is far below it, and the
+    /// operator still hears of a fault before it is dangerous.
+    /// </summary>
     private const double UnusualPercent = 1;
 
     private const double PauseMemoryMilliseconds = 3_600_000;
@@ -35,7 +39,10 @@ internal static class ClockRules
         return all.OfType<Finding>();
     }
 
-    /// <summary>The median of what the other members' clocks are behind this one's; null: none was measured.</summary>
+    /// <summary>
+    /// Returns how many milliseconds this member's clock is ahead of the other members' clocks, as a median. Returns
+    /// null if no offset was measured.
+    /// </summary>
     public static double? ClockAhead(MemberReport facts) =>
         Median(facts.Root!.Links.Select(link => -link.ClockOffsetMilliseconds).OfType<double>());
 
@@ -84,7 +91,10 @@ internal static class ClockRules
             : Checks.ClockRate.Note(seen, member.Name);
     }
 
-    /// <summary>One witness is enough: a member that has started since knows nothing of the pause.</summary>
+    /// <summary>
+    /// Reports a recent pause of a member's clock. One witness is enough, because a member that has started since knows
+    /// nothing of the pause.
+    /// </summary>
     private static Finding? Pause(ExaminedMember member, ClusterView cluster, bool areOn)
     {
         if (
@@ -99,7 +109,10 @@ internal static class ClockRules
         return areOn ? Checks.ClockPaused.Warning(seen, member.Name) : Checks.ClockPaused.Note(seen, member.Name);
     }
 
-    /// <summary>An observer compares its rate with one member only. That proves nothing if this member's clock is wrong.</summary>
+    /// <summary>
+    /// Checks the date, rate and pauses of an observer's clock. Its rate is measured against only one member, so it is
+    /// ignored if that member's own rate is wrong.
+    /// </summary>
     private static IEnumerable<Finding> OfObserver(ObserverClockReport observer, string source, bool isSourceRight)
     {
         string clock = $"The clock of the observer {observer.Name}";
@@ -137,7 +150,10 @@ internal static class ClockRules
     private static string Stood(PauseReport pause) =>
         $"stood still for {Words.Time(pause.Milliseconds)}, {Words.Time(pause.AgeMilliseconds)} ago";
 
-    /// <summary>Of two in the middle, the one nearer to zero.</summary>
+    /// <summary>
+    /// Returns the value with the median magnitude, or null if there are no values. Of two in the middle, it takes the
+    /// one nearer to zero.
+    /// </summary>
     private static double? Median(IEnumerable<double> values) =>
         values.OrderBy(Math.Abs).ToArray() is { Length: > 0 } sorted ? sorted[(sorted.Length - 1) / 2] : null;
 }

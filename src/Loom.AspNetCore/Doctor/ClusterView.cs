@@ -5,21 +5,29 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>A member that gave its facts.</summary>
+/// <summary>A member that has responded to the doctor, with its report.</summary>
 internal sealed record Examined(ExaminedMember Member, MemberReport Facts)
 {
     public string Name => Member.Name;
 
-    /// <summary>The member that gathers accepts only a report with this part.</summary>
+    /// <summary>
+    /// The part of the report that only root may see. It is never null, because the member that gathers the reports
+    /// accepts none without it.
+    /// </summary>
     public RootReport Root => Facts.Root!;
 
-    /// <summary>An alarm of this kind is active, whichever member it names.</summary>
+    /// <summary>
+    /// Returns whether this member knows of an active alarm of this kind, whichever member the alarm names.
+    /// </summary>
     public bool HasAlarm(string kind) => Facts.Alarms.Any(alarm => alarm.Kind == kind);
 
     public LinkReport? LinkTo(ExaminedMember other) => Root.Links.FirstOrDefault(link => link.To == other.Id);
 }
 
-/// <summary>The facts of a cluster, with what several rules derive from them.</summary>
+/// <summary>
+/// The facts of a cluster, together with the conclusions that several of the doctor's rules need, such as which members
+/// are down.
+/// </summary>
 internal sealed class ClusterView
 {
     public ClusterView(ClusterReport facts)
@@ -44,18 +52,23 @@ internal sealed class ClusterView
     /// <inheritdoc cref="ClusterReport.LargestPrefix"/>
     public Records.PrefixReport? LargestPrefix { get; }
 
-    /// <summary>Those that were heard are no quorum. So the members in <see cref="Down"/> may be working without them.</summary>
+    /// <summary>
+    /// True if the members that are known to run are not a quorum. The members in <see cref="Down"/> may then be
+    /// working without them.
+    /// </summary>
     public bool IsMinority { get; }
 
-    /// <summary>By datacenter and name.</summary>
+    /// <summary>All members, ordered by datacenter and name.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; }
 
     public IReadOnlyList<Examined> Examined { get; }
 
-    /// <summary>Those of which no examined member has a sign of life.</summary>
+    /// <summary>The members from which no examined member has a sign of life.</summary>
     public IReadOnlyList<ExaminedMember> Down { get; }
 
-    /// <summary>For the cluster's own arithmetic of quorums.</summary>
+    /// <summary>
+    /// The members as a Raft configuration, so that the rules can use the cluster's own quorum calculations.
+    /// </summary>
     public Raft.Configuration Configuration { get; }
 
     public static bool IsVoter(ExaminedMember member) => member.Role == "voter";
@@ -77,8 +90,9 @@ internal sealed class ClusterView
         );
 
     /// <summary>
-    /// A member that has just frozen still looks connected to those whose probe ran out. Only the asked member has waited
-    /// long enough to miss its pings.
+    /// Returns whether a member gave no facts, and no examined member has a sign of life from it. A connection whose
+    /// probe has timed out is no such sign, because a member that has just frozen still looks connected. Only the asked
+    /// member has waited long enough to miss its pings.
     /// </summary>
     private bool IsDown(ExaminedMember member) =>
         member is { Facts: null, IsHeard: false }

@@ -2,10 +2,12 @@ using Loom.AspNetCore.Admin;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Checks observations. It is a pure function, and so is each rule below it.</summary>
+/// <summary>
+/// Turns the doctor's observations into findings, by running all its rules. It is a pure function, and so is each rule.
+/// </summary>
 internal static class Diagnosis
 {
-    /// <summary>The worst first.</summary>
+    /// <summary>Returns all findings, the most severe first.</summary>
     public static IReadOnlyList<Finding> Of(Observations seen) =>
         [
             .. OfEndpoints(seen)

@@ -1,6 +1,6 @@
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>How urgent a finding is. The worst one decides the exit code.</summary>
+/// <summary>How urgent a finding is. The most severe finding decides the exit code of <c>loom doctor</c>.</summary>
 internal enum Severity
 {
     /// <summary>Good to know, and often intended. The exit code stays 0.</summary>
@@ -13,8 +13,9 @@ internal enum Severity
     Critical,
 }
 
-/// <summary>One thing that the doctor looks for.</summary>
-/// <param name="Code">Monitoring depends on it: never change or reuse one.</param>
+/// <summary>One kind of problem that the doctor looks for.</summary>
+/// <param name="Code">Its name, such as <c>disk-low</c>. Never change or reuse one, because monitoring depends on
+/// it.</param>
 /// <param name="Title">What is wrong, in a few words.</param>
 /// <param name="Cause">When it is found and why it matters, in whole sentences.</param>
 /// <param name="Fix">What to do, in whole sentences.</param>
@@ -30,9 +31,10 @@ internal sealed record Check(string Code, string Title, string Cause, string Fix
         new(this, isCritical ? Severity.Critical : Severity.Warning, seen, members);
 }
 
-/// <summary>Something that the doctor found.</summary>
-/// <param name="Check">Its code and its fix.</param>
+/// <summary>A problem that the doctor has found in a cluster.</summary>
+/// <param name="Check">The kind of problem, with its code and its fix.</param>
 /// <param name="Severity">How urgent it is.</param>
 /// <param name="Seen">What was seen, with the figures, in whole sentences.</param>
-/// <param name="Members">The names of the members that it is about; empty: the whole cluster, or an endpoint.</param>
+/// <param name="Members">The names of the members that it is about. It is empty if the finding is about the whole
+/// cluster or an endpoint.</param>
 internal sealed record Finding(Check Check, Severity Severity, string Seen, IReadOnlyList<string> Members);

@@ -3,7 +3,9 @@ using Loom.AspNetCore.Records;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>The indexes of maps, as the asked member has them.</summary>
+/// <summary>
+/// Finds indexes of maps that are not built, have pending records, or have duplicates, on the asked member's replica.
+/// </summary>
 internal static class IndexRules
 {
     public static IEnumerable<Finding> Of(ClusterReport facts)
@@ -37,7 +39,10 @@ internal static class IndexRules
         }
     }
 
-    /// <summary>It is normal for a while, as long as an application runs that will do the work.</summary>
+    /// <summary>
+    /// Returns the finding for work that only the application can do. It is a note for the first ten minutes if a
+    /// process runs that has declared the map, and otherwise a warning.
+    /// </summary>
     private static Finding WaitsForApplication(Check check, IndexReport index, string seen) =>
         !index.HasProcess ? check.Warning($"{seen} No running process has declared the map.")
         : index.UnchangedSeconds >= IndexReport.UnchangedTooLong

@@ -2,13 +2,16 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>The limits of a member's process: memory and file descriptors.</summary>
+/// <summary>Finds members whose process is short of memory or file descriptors.</summary>
 internal static class LimitRules
 {
     /// <summary>Below this limit of file descriptors a busy node may have to refuse clients.</summary>
     public const int ComfortableFiles = 4096;
 
-    /// <summary>For the runtime, the index of keys, the log's buffers and the calls under way.</summary>
+    /// <summary>
+    /// The memory that a member needs beside its records: for the runtime, the index of keys, the log's buffers and the
+    /// calls under way.
+    /// </summary>
     private const long OtherMemoryBytes = 128L << 20;
 
     public static IEnumerable<Finding> Of(Examined one)

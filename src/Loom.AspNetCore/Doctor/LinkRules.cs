@@ -3,7 +3,7 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>The network between each pair of members.</summary>
+/// <summary>Finds pairs of members whose network link is cut, works in one direction only, or is too slow.</summary>
 internal static class LinkRules
 {
     public static IEnumerable<Finding> Of(ClusterView cluster)
@@ -60,7 +60,7 @@ internal static class LinkRules
             : null;
     }
 
-    /// <summary>What one examined member says of another member.</summary>
+    /// <summary>What one examined member reports about its link to another member.</summary>
     private sealed record Side(ExaminedMember From, ExaminedMember To, LinkReport Link)
     {
         public static IEnumerable<Side> Of(ExaminedMember from, ExaminedMember to) =>

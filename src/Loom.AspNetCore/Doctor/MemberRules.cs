@@ -5,7 +5,10 @@ using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Who runs, who leads, and who is behind.</summary>
+/// <summary>
+/// Finds problems of the members themselves, such as a missing leader or quorum, and members that are down, behind,
+/// stalled or damaged.
+/// </summary>
 internal static class MemberRules
 {
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
@@ -17,7 +20,10 @@ internal static class MemberRules
             .. cluster.Examined.SelectMany(one => Own(one, cluster)),
         ];
 
-    /// <summary>An observer may have asked several members. The one that feeds it knows its file.</summary>
+    /// <summary>
+    /// Reports observers that have writes which the cluster has lost. An observer may have asked several members, but
+    /// only the member that feeds it knows the backup file that holds these writes.
+    /// </summary>
     private static IEnumerable<Finding> Newer(ClusterView cluster) =>
         from observer in cluster.Examined.SelectMany(one => one.Root.NewerObservers)
         where
@@ -35,7 +41,7 @@ internal static class MemberRules
     {
         string[] down = [.. cluster.Down.Where(ClusterView.IsVoter).Select(member => member.Name)];
 
-        // Members notice the loss of their quorum only after three election timeouts.
+        // Count the voters here, because members notice the loss of their quorum only after three election timeouts.
         if (cluster.IsMinority && down.Length > 0)
         {
             yield return Checks.NoQuorum.Critical(
@@ -69,7 +75,7 @@ internal static class MemberRules
     {
         bool isNextFatal = FurtherLosses.OfVoters(cluster.Configuration, ClusterView.Ids(cluster.Down), []) == 0;
 
-        // The advice for a member that is down would remove the last copy of lost writes.
+        // Skip the holders of lost writes. The advice for a member that is down would remove the last copy of them.
         IEnumerable<ExaminedMember> absent = cluster.Members.Where(member => member.Facts is null);
         foreach (ExaminedMember member in absent.ExceptBy(HoldersOfLostWrites(cluster), member => member.Id))
         {

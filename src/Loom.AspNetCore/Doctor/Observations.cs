@@ -2,16 +2,16 @@ using Loom.AspNetCore.Admin;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>All that the doctor has learned. The rules read nothing else: no clock, no file, no network.</summary>
-/// <param name="Endpoints">Each address that was asked, in the order given.</param>
-/// <param name="Cluster">Null: no endpoint could gather facts.</param>
+/// <summary>All that the doctor has learned. The rules read nothing else: no clock, no file and no network.</summary>
+/// <param name="Endpoints">The result of each address that was asked, in the order given.</param>
+/// <param name="Cluster">The facts of all members, or null if no endpoint could gather them.</param>
 internal sealed record Observations(IReadOnlyList<EndpointReport> Endpoints, ClusterReport? Cluster);
 
-/// <summary>What an address of <c>--endpoints</c> did.</summary>
-/// <param name="Address">As it was given.</param>
-/// <param name="State">How far the doctor came.</param>
-/// <param name="ClusterId">In hexadecimal; null: it named none.</param>
-/// <param name="Problem">What it or the connection said; null: nothing.</param>
+/// <summary>The result of asking one address of <c>--endpoints</c>.</summary>
+/// <param name="Address">The address as the user gave it.</param>
+/// <param name="State">How far the doctor got with it.</param>
+/// <param name="ClusterId">The id of its cluster in hexadecimal, or null if it named none.</param>
+/// <param name="Problem">The error of the server or of the connection, or null if there was none.</param>
 internal sealed record EndpointReport(
     string Address,
     EndpointState State,
@@ -19,18 +19,21 @@ internal sealed record EndpointReport(
     string? Problem = null
 )
 {
-    /// <summary>It is an observer with data, and has had no source for three election timeouts.</summary>
+    /// <summary>
+    /// True if the endpoint is an observer that has data, and that no member has fed for three election timeouts.
+    /// </summary>
     public bool IsStranded { get; init; }
 }
 
+/// <summary>How far the doctor got when it asked an endpoint.</summary>
 internal enum EndpointState
 {
     Responds,
     Down,
 
-    /// <summary>It responds, and cannot gather facts until it has data.</summary>
+    /// <summary>The endpoint responds, but cannot gather facts until it has data.</summary>
     HasNoData,
 
-    /// <summary>It responds, and the login failed for lack of a quorum.</summary>
+    /// <summary>The endpoint responds, but the login failed for lack of a quorum.</summary>
     CannotLogIn,
 }

@@ -3,7 +3,10 @@ using Loom.Raft;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>What the cluster could lose if all its members were well.</summary>
+/// <summary>
+/// Finds layouts that would not survive the loss of one voter or one datacenter even if all members were well, and
+/// preferred datacenters that have no member.
+/// </summary>
 internal static class PlacementRules
 {
     public static IEnumerable<Finding> Of(ClusterView cluster)

@@ -2,7 +2,9 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>A queue of jobs, as the asked member has it.</summary>
+/// <summary>
+/// Finds job queues that have dead jobs, are not being worked on, or are paused, on the asked member's replica.
+/// </summary>
 internal static class QueueRules
 {
     public static IEnumerable<Finding> Of(QueueReport queue)

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Whether read leases suit the load of the last minute.</summary>
+/// <summary>
+/// Advises whether read leases would help or cost more than they save, from the load of the last minute.
+/// </summary>
 internal static class ReadLeaseRules
 {
     private const double FarMilliseconds = 5;
@@ -10,7 +12,9 @@ internal static class ReadLeaseRules
     private const double ReadsForEachWrite = 5;
     private const double WritesForEachRead = 10;
 
-    /// <summary>A member that has just started has counted too little.</summary>
+    /// <summary>
+    /// The min time for which a member must have counted its load. One that has just started has too few figures.
+    /// </summary>
     private const double ShortestSeconds = 10;
 
     public static IEnumerable<Finding> Of(ClusterView cluster)
@@ -25,14 +29,15 @@ internal static class ReadLeaseRules
             select own.Writes / own.Seconds,
         ];
 
-        // No member counts how many of the writes have a leased prefix, and the other writes wait for no holder.
+        // Give no advice if leases cover only some prefixes. Writes to other keys wait for no lease holder, and no
+        // member counts how many writes have a leased prefix.
         bool hasPrefixes = cluster.Examined.Any(one => one.Facts.ReadLeasePrefixes is { Length: > 0 });
         if (leader is null || counted.Length == 0 || hasPrefixes)
         {
             return [];
         }
 
-        // A member that has caught up counts old writes as new, and may lead by now. So the median counts.
+        // Take the median, because a member that has just caught up counts old writes as new, and may lead by now.
         double writes = counted.Order().ElementAt((counted.Length - 1) / 2);
         Reader[] far =
         [
@@ -69,6 +74,8 @@ internal static class ReadLeaseRules
 
     private static string Number(double value) => value.ToString("0.#", CultureInfo.InvariantCulture);
 
-    /// <summary>A member, its round trip to the leader in ms, and its linearizable reads in a second.</summary>
+    /// <summary>
+    /// A member that is far from the leader, with its round trip in milliseconds and its linearizable reads per second.
+    /// </summary>
     private sealed record Reader(Examined Member, double Trip, double Reads);
 }

@@ -3,7 +3,10 @@ using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>What should be the same on all members: the version, and some settings.</summary>
+/// <summary>
+/// Finds differences in what should be the same on all members, which is the version and some settings. It also notes
+/// when the feature level can be raised.
+/// </summary>
 internal static class SamenessRules
 {
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
@@ -62,7 +65,10 @@ internal static class SamenessRules
         }
     }
 
-    /// <summary>Such as "1 s on a, b; 2 s on c". Null: all values that are known are equal.</summary>
+    /// <summary>
+    /// Describes which members have which value, such as "1 s on a, b; 2 s on c". Returns null if all known values are
+    /// equal.
+    /// </summary>
     private static string? Differing(IEnumerable<(string Member, string? Value)> values)
     {
         string[] groups =

@@ -3,7 +3,7 @@ using Loom.Store.Diagnostics;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>A member's certificates, and ports that take any caller.</summary>
+/// <summary>Finds certificates that are invalid or expire soon, and ports that accept any caller.</summary>
 internal static class SecurityRules
 {
     public static IEnumerable<Finding> Of(Examined one) =>
@@ -12,7 +12,7 @@ internal static class SecurityRules
     public static IEnumerable<CertificateReport> CertificatesOf(ExaminedMember member) =>
         [.. member.Facts?.Root?.Certificates ?? [], .. member.Facts?.Root?.Port?.Certificates ?? []];
 
-    /// <summary>Null: the certificate is in order.</summary>
+    /// <summary>Returns the finding about a certificate, or null if the certificate is in order.</summary>
     public static Finding? Check(Examined one, CertificateReport certificate)
     {
         if (certificate.Problem is { } problem)

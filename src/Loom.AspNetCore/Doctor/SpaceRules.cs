@@ -4,7 +4,10 @@ using Loom.Store.State;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Disks, backups, an import, the quota and the leases.</summary>
+/// <summary>
+/// Finds problems of storage: full, slow or unsuitable disks, missing or failing backups, an unfinished import, too
+/// much history, and a quota or lease limit that is nearly reached.
+/// </summary>
 internal static class SpaceRules
 {
     private const long ComfortableBytes = 512L << 20;
@@ -92,7 +95,10 @@ internal static class SpaceRules
             : Checks.BackupsUnknown.Warning($"Only {Words.List(knowing.Select(one => one.Name))} can see the backups.");
     }
 
-    /// <summary>A member that was not examined may be the one that takes the backups.</summary>
+    /// <summary>
+    /// Reports a cluster that has keys but no backups. It reports nothing unless all members were examined, because a
+    /// missing one may be the one that takes the backups.
+    /// </summary>
     private static Finding? NoBackups(ClusterView cluster)
     {
         bool mayHaveBackups =
@@ -149,7 +155,10 @@ internal static class SpaceRules
             )
             : null;
 
-    /// <summary>One finding for the cluster: the smallest quota counts for all.</summary>
+    /// <summary>
+    /// Reports data that is near or at the quota. There is one finding for the whole cluster, because the smallest
+    /// quota limits all members.
+    /// </summary>
     private static Finding? Quota(ClusterView cluster)
     {
         Examined? fullest = cluster.Examined.Where(one => one.Facts.QuotaBytes > 0).MaxBy(one => Share(one));
@@ -164,7 +173,10 @@ internal static class SpaceRules
             : null;
     }
 
-    /// <summary>One finding for the cluster. Where a member compacts by itself, the operator has chosen how much to keep.</summary>
+    /// <summary>
+    /// Reports, once for the whole cluster, that most of the data is history. It reports nothing if a member compacts
+    /// by itself, because the operator has then chosen how much to keep.
+    /// </summary>
     private static Finding? History(ClusterView cluster) =>
         !cluster.Examined.Any(one => Compacts(one.Root))
         && cluster.Examined.MaxBy(one => one.Root.Versions)
@@ -190,7 +202,10 @@ internal static class SpaceRules
             )
             : null;
 
-    /// <summary>History does not count, because a busy store fills its quota with it, and drops it as needed.</summary>
+    /// <summary>
+    /// Returns the size of a member's data without its history. History does not count, because a busy store fills its
+    /// quota with it, and drops it as needed.
+    /// </summary>
     private static long LiveBytes(Examined member) => member.Facts.SizeInUseBytes - member.Root.HistoryBytes;
 
     private static double Share(Examined member) => (double)LiveBytes(member) / member.Facts.QuotaBytes;

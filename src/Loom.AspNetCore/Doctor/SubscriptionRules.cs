@@ -2,7 +2,7 @@ using Loom.Store.Subscriptions;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>A subscription, as the asked member has it.</summary>
+/// <summary>Finds subscriptions that are behind, or that no process runs, on the asked member's replica.</summary>
 internal static class SubscriptionRules
 {
     public static IEnumerable<Finding> Of(SubscriptionReport one)
@@ -15,7 +15,7 @@ internal static class SubscriptionRules
         string lag = Words.Time(1000 * one.LagSeconds);
         string history = one.HoldsHistory ? "" : " Its history is no longer held, so it may need a new copy.";
 
-        // Between two retries, no process is elected.
+        // A subscription with an error counts as running, because no process is elected between two retries.
         if (one.IsRunning || one.Error is not null)
         {
             string why =

@@ -3,20 +3,23 @@ using Loom.Raft.Options;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Figures and lists as findings write them.</summary>
+/// <summary>Formats sizes, times and lists for the texts of findings.</summary>
 internal static class Words
 {
     public static string Size(long bytes) => OptionText.Size(bytes);
 
     public static string List(IEnumerable<string> names) => string.Join(", ", names.Order(StringComparer.Ordinal));
 
-    /// <summary>With a point at its end; empty for null.</summary>
+    /// <summary>Returns the text with one full stop at its end, or an empty string if there is no text.</summary>
     public static string Sentence(string? text) => string.IsNullOrEmpty(text) ? "" : text.TrimEnd('.') + ".";
 
     public static string Date(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
-    /// <summary>In the largest unit of which it has two, and without its sign.</summary>
+    /// <summary>
+    /// Formats a duration without its sign, in the largest unit that fits, such as "1.5 s" or "3 days". Minutes, hours
+    /// and days are used from two of them on.
+    /// </summary>
     public static string Time(double milliseconds)
     {
         (double unit, string name) = Math.Abs(milliseconds) switch

@@ -1,6 +1,8 @@
 namespace Loom.AspNetCore.Errors;
 
-/// <summary>Log events of the node (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of the node's log events (docs/reference/logging.md). Do not change an id, because users filter by it.
+/// </summary>
 internal static class NodeEvents
 {
     public static readonly EventId LoginRefused = new(5001, nameof(LoginRefused));

@@ -2,18 +2,18 @@ using Loom.AspNetCore.Etcd.Tokens;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>What the API needs to know of its member.</summary>
-/// <param name="DataDirectory">The member's; its meters are found by it.</param>
-/// <param name="ElectionTimeout">The member's.</param>
-/// <param name="Limits">Of requests and responses.</param>
+/// <summary>The settings with which a member serves the API.</summary>
+/// <param name="DataDirectory">The member's data directory, which also identifies its meters.</param>
+/// <param name="ElectionTimeout">The member's election timeout.</param>
+/// <param name="Limits">The limits for requests and responses.</param>
 internal sealed record ApiSettings(string DataDirectory, TimeSpan ElectionTimeout, EtcdLimits Limits)
 {
-    /// <summary>Null: tokens are those of the store.</summary>
+    /// <summary>Issues and checks signed tokens (JWT). If it is null, logins get the store's own tokens.</summary>
     public SignedTokens? SignedTokens { get; init; }
 
-    /// <summary>What clients are told.</summary>
+    /// <summary>The version of etcd that the member reports to clients.</summary>
     public EtcdVersion EtcdVersion { get; init; } = EtcdVersion.Default;
 
-    /// <summary>Each gRPC method has a histogram of its times.</summary>
+    /// <summary>Whether the metrics include a histogram of durations for each gRPC method.</summary>
     public bool ExtensiveMetrics { get; init; }
 }

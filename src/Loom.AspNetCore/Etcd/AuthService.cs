@@ -6,7 +6,10 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>etcd's Auth: each method is one translation and one call; who may make it is the store's to say.</summary>
+/// <summary>
+/// Serves etcd's Auth service. Each method translates its request into one call of the store, which decides whether the
+/// caller may make it.
+/// </summary>
 internal sealed class AuthService(Callers callers, HeaderSource headers, Logins logins) : Wire.Auth.AuthBase
 {
     public override Task<Wire.AuthEnableResponse> AuthEnable(
@@ -44,8 +47,8 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         });
 
     /// <summary>
-    /// Who asks shows a password and no token; one that is sent along, as of a client that renews it, is not looked at.
-    /// A client that has left costs no hash, and addresses take turns.
+    /// Exchanges a password for a token. A token that is sent along, as by a client that renews its token, is ignored.
+    /// Hashing a password is expensive, so addresses take turns, and nothing is hashed for a client that has left.
     /// </summary>
     public override Task<Wire.AuthenticateResponse> Authenticate(
         Wire.AuthenticateRequest request,
@@ -61,7 +64,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
             return new Wire.AuthenticateResponse { Header = headers.At(token.Revision), Token = token.Text };
         });
 
-    /// <summary>The hash that a client may send along is not looked at, as in etcd.</summary>
+    /// <summary>Adds a user. A password hash that the client sends along is ignored, as in etcd.</summary>
     public override Task<Wire.AuthUserAddResponse> UserAdd(Wire.AuthUserAddRequest request, ServerCallContext context)
     {
         string? password = request.Options?.NoPassword == true ? null : request.Password;
@@ -184,7 +187,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     )
     {
-        // A kind that there is not must not become one that there is.
+        // Check the range before the cast, which could otherwise turn an unknown kind of permission into a valid one.
         Permission permission =
             request.Perm is { } given && (int)given.PermType is >= 0 and <= byte.MaxValue
                 ? new Permission((PermissionKind)given.PermType, new KeyRange(given.Key.Memory, given.RangeEnd.Memory))

@@ -7,18 +7,21 @@ using ServiceDescriptor = Google.Protobuf.Reflection.ServiceDescriptor;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// What stands between each gRPC method and its client: requests are measured (<see cref="MeasuredRequests"/>), and
-/// responses are paced (<see cref="PacedResponse"/>). Calls of the JSON gateway reach a method without it: the gateway does
-/// both itself.
+/// Middleware that protects the server's memory from the clients of each gRPC method. It measures requests before they
+/// are parsed (<see cref="MeasuredRequests"/>), and limits how long a response waits for its client
+/// (<see cref="PacedResponse"/>). Calls of the JSON gateway bypass it, because the gateway does both itself.
 /// </summary>
 internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
 {
     private FrozenDictionary<string, MessageShape> shapes = FrozenDictionary<string, MessageShape>.Empty;
 
-    /// <summary>Looks up what is served. To be called when every service is mapped, before the first request.</summary>
-    /// <param name="served">What is mapped.</param>
-    /// <param name="services">What the services say of their requests.</param>
-    /// <exception cref="KeyNotFoundException">A method is served that no service has: it would go unmeasured.</exception>
+    /// <summary>
+    /// Learns the request type of each gRPC method. Call it when every service is mapped, before the first request.
+    /// </summary>
+    /// <param name="served">The mapped endpoints.</param>
+    /// <param name="services">The descriptors of the services, which describe their requests.</param>
+    /// <exception cref="KeyNotFoundException">A mapped method is in none of the descriptors, so its requests would go
+    /// unmeasured.</exception>
     public void Bind(IEnumerable<Endpoint> served, IEnumerable<ServiceDescriptor> services)
     {
         Dictionary<string, MethodDescriptor> methods = services
@@ -34,12 +37,16 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
             );
     }
 
-    /// <summary>Reads the path as routing does, so that each request that reaches a method is measured.</summary>
+    /// <summary>
+    /// Serves a request whose path names the method. It reads the path as routing does, so that each request that
+    /// reaches a method is measured.
+    /// </summary>
     public Task RunAsync(HttpContext context, RequestDelegate next) =>
         RunAsync(context, context.Request.Path.Value?.TrimEnd('/') ?? "", next);
 
+    /// <summary>Wraps the bodies of a gRPC request and its response, and then calls <paramref name="next"/>.</summary>
     /// <param name="context">The request.</param>
-    /// <param name="method">The path of a gRPC method, as its service names it. Other requests pass as they are.</param>
+    /// <param name="method">The path of a gRPC method, as its service names it. Other requests pass unchanged.</param>
     /// <param name="next">Serves the request.</param>
     public Task RunAsync(HttpContext context, string method, RequestDelegate next)
     {

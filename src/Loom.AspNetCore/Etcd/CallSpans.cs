@@ -4,19 +4,24 @@ using Grpc.Core;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// The span of a unary call, which continues the client's trace (W3C <c>traceparent</c>). The node turns ASP.NET Core's
-/// own activities off, and those would not know the method behind the JSON gateway.
+/// Creates the tracing span of a unary call, which continues the client's trace (W3C <c>traceparent</c>). ASP.NET
+/// Core's own activities would not do: the node turns them off, and they would not know the method behind the JSON
+/// gateway.
 /// </summary>
 internal static class CallSpans
 {
     public const string SourceName = "Loom.Server";
 
-    /// <summary>What W3C asks every system to pass on. A longer state is dropped.</summary>
+    /// <summary>
+    /// The length of <c>tracestate</c> that W3C asks every system to pass on. A longer one is dropped.
+    /// </summary>
     private const int MaxStateLength = 512;
 
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <summary>Null: nothing listens, or the sampler does not want the call.</summary>
+    /// <summary>
+    /// Starts the span of a call. Returns null if there is no listener, or the sampler does not want the call.
+    /// </summary>
     public static Activity? Start(ServerCallContext context)
     {
         if (!Source.HasListeners())
@@ -39,7 +44,10 @@ internal static class CallSpans
         return span;
     }
 
-    /// <summary>Only the code: the text of an error may name a key or a user.</summary>
+    /// <summary>
+    /// Records the status code of a call in its span. The text of an error is left out, because it may name a key or a
+    /// user.
+    /// </summary>
     public static void End(Activity? span, StatusCode code)
     {
         _ = span?.SetTag("rpc.grpc.status_code", (int)code);
@@ -49,7 +57,10 @@ internal static class CallSpans
         }
     }
 
-    /// <summary>Default if the header is missing or malformed: W3C says to begin a new trace then.</summary>
+    /// <summary>
+    /// Reads the parent span from the headers. If the header is missing or malformed it returns the default, which
+    /// starts a new trace, as W3C requires.
+    /// </summary>
     private static ActivityContext Parent(IHeaderDictionary headers)
     {
         string? state = headers.TraceState;

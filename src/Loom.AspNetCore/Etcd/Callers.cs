@@ -4,11 +4,12 @@ using Microsoft.Extensions.Primitives;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Who calls: the token in a call's metadata, or else the user whom the client's certificate names
-/// (<see cref="CertifiedUser"/>). The token is under <c>token</c> as gRPC clients send it, or else under
-/// <c>authorization</c> as HTTP clients do (a leading "Bearer " is not part of it). Every service serves its call
-/// through the view of the store that this gives; the store itself would have every right.
+/// Identifies the caller of a request, and returns a view of the store that has only that caller's rights. Every
+/// service must serve its calls through that view, because the store itself has every right.
 /// </summary>
+/// <remarks>The caller is named by the token in the call's metadata, or else by the client's certificate
+/// (<see cref="CertifiedUser"/>). The token is in the header <c>token</c>, as gRPC clients send it, or else in
+/// <c>authorization</c>, as HTTP clients do. A leading "Bearer " is not part of it.</remarks>
 internal sealed class Callers(ILoomReplica store, Logins? logins = null)
 {
     private const string Scheme = "Bearer ";
@@ -22,7 +23,10 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
         : context.Features.Get<CertifiedUser>() is { } user ? store.As(user.Identity)
         : anonymous;
 
-    /// <summary>For what any user may see and where the store checks no permission.</summary>
+    /// <summary>
+    /// Returns the caller's view after checking that the caller is a known user. Use it for data that any user may see,
+    /// and for which the store checks no permission.
+    /// </summary>
     /// <exception cref="LoomException">The caller is not a known user.</exception>
     public async ValueTask<ILoomReplica> RequireUserAsync(ServerCallContext context)
     {
@@ -31,8 +35,10 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
         return caller;
     }
 
-    /// <summary>For what only root may do, if something else is returned before the store checks the
-    /// permission.</summary>
+    /// <summary>
+    /// Returns the caller's view after checking that the caller is root. Use it for a call that only root may make, if
+    /// it could return something before the store checks the permission.
+    /// </summary>
     /// <exception cref="LoomException">The caller is not root.</exception>
     public async ValueTask<ILoomReplica> RequireRootAsync(ServerCallContext context)
     {
@@ -41,7 +47,10 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
         return caller;
     }
 
-    /// <summary>Null: there is none. An empty one is one, and a wrong one.</summary>
+    /// <summary>
+    /// Returns the token in the headers, or null if there is none. An empty token counts as a token, which is then
+    /// invalid.
+    /// </summary>
     internal static string? TokenOf(IHeaderDictionary headers)
     {
         if (!headers.TryGetValue("token", out StringValues found) && !headers.TryGetValue("authorization", out found))

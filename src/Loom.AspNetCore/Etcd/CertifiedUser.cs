@@ -4,14 +4,17 @@ using Microsoft.AspNetCore.Connections;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// The user whom a client's certificate names: with <c>--client-cert-auth</c> its common name, as in etcd. It is found
-/// once per connection. Calls of the JSON gateway run without it (<see cref="Gateway.GatewayContext"/>): a browser
-/// shows its certificate to every page that asks, so there a caller shows a token.
+/// The user whom a client's certificate names. With <c>--client-cert-auth</c> that is its common name, as in etcd. It
+/// is determined once per connection.
 /// </summary>
-/// <param name="Identity">For the store, which knows whether there is such a user.</param>
+/// <remarks>Calls of the JSON gateway ignore it and need a token (<see cref="Gateway.GatewayContext"/>), because a
+/// browser presents its certificate to every page that asks.</remarks>
+/// <param name="Identity">The user's identity. The store decides whether there is such a user.</param>
 internal sealed record CertifiedUser(LoomIdentity Identity)
 {
-    /// <summary>After the handshake.</summary>
+    /// <summary>
+    /// Attaches the certificate's user to a connection, if it has one. Call it after the TLS handshake.
+    /// </summary>
     public static void Find(ConnectionContext connection, TlsOptions options)
     {
         if (

@@ -5,14 +5,15 @@ using Loom.Store.Model;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// What v3lock and v3election have in common: a place in the line of the library's locks. It is held under the client's
-/// lease, or under one of sixty seconds that is granted for the call. As in etcd, the server does not renew that lease.
-/// A call that ends before its turn came takes its key back, however it ends, unless another call shares it
-/// (<see cref="SharedClaims"/>).
+/// The code that etcd's lock and election services share. Both put a claim, which is a key, into the queue of the
+/// library's locks, and wait until it is the first.
 /// </summary>
+/// <remarks>The claim is held under the client's lease, or under one of sixty seconds that is granted for the call. As
+/// in etcd, the server does not renew that lease. A call that ends for any reason before its turn removes its claim,
+/// unless another call shares it (<see cref="SharedClaims"/>).</remarks>
 internal static class ClaimCalls
 {
-    /// <summary>etcd's time of a session whose client brought no lease.</summary>
+    /// <summary>The TTL of the lease for a client that brought none. It is the same as in etcd.</summary>
     private static readonly TimeSpan OwnTime = TimeSpan.FromSeconds(60);
 
     public static async Task<long> LeaseAsync(ILoomReplica store, long lease) =>
@@ -23,10 +24,10 @@ internal static class ClaimCalls
                 .Number;
 
     /// <summary>
-    /// Waits for the first place. A campaigner's <paramref name="value"/> replaces what its lease's claim said before;
-    /// null: a lock, which says nothing.
+    /// Adds a claim to the queue of a lock or an election, and waits until it is the first. For an election,
+    /// <paramref name="value"/> replaces the value of an earlier claim with the same lease. For a lock it is null.
     /// </summary>
-    /// <returns>The claim, and the revision at which it came first.</returns>
+    /// <returns>The claim, and the revision at which it became the first.</returns>
     public static async Task<(LockEntry LockEntry, Revision First)> WinAsync(
         ILoomReplica store,
         SharedClaims shared,
@@ -90,7 +91,8 @@ internal static class ClaimCalls
         }
         catch (LoomException)
         {
-            // It has ended already, or it goes with its lease. The caller gets what ended the call.
+            // The claim has ended already, or will expire with its lease. The caller gets the error that ended the
+            // call.
         }
     }
 }

@@ -9,15 +9,20 @@ using Microsoft.Extensions.Primitives;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Serves a call of Loom.Client only in the history that the client has seen, and tells it how far the response
-/// reaches (H1). Another cluster may have taken the address, or stand behind the same load balancer. etcd's clients
-/// name no cluster, and are not checked.
+/// Makes sure that a call of Loom.Client is served only by a replica that has all that the client has seen (rule H1).
 /// </summary>
+/// <remarks>Another cluster may have taken the address, or stand behind the same load balancer, and a restored cluster
+/// may lack writes that the client has seen. So each call names its cluster and the newest log position that the client
+/// has seen, and each response tells the position that it covers. etcd's clients name no cluster, and are not
+/// checked.</remarks>
 internal sealed class ClientPositions(ILoomReplica store)
 {
-    /// <returns>The history in which the call begins. Null: the caller has named no cluster.</returns>
-    /// <exception cref="LoomException">Failed: the caller means another cluster. Or this replica cannot tell now.</exception>
-    /// <exception cref="RpcException">The cluster has lost what the caller has seen. The trailers have its position.</exception>
+    /// <summary>Checks the cluster and the position that a call names, before the call runs.</summary>
+    /// <returns>The history in which the call starts, or null if the caller has named no cluster.</returns>
+    /// <exception cref="LoomException">MemberFailed, if the caller expects another cluster. Another code, if this
+    /// replica cannot tell now.</exception>
+    /// <exception cref="RpcException">The cluster has lost what the caller has seen. The trailers have the cluster's
+    /// own position.</exception>
     public ValueTask<StoreHistory?> EnterAsync(ServerCallContext context)
     {
         IHeaderDictionary headers = context.GetHttpContext().Request.Headers;
@@ -26,8 +31,11 @@ internal sealed class ClientPositions(ILoomReplica store)
             : default;
     }
 
-    /// <summary>Behind a read or a write: the position that covers it. Null: there is none to tell.</summary>
-    /// <exception cref="LoomException">NewEpoch: this observer has left the history meanwhile.</exception>
+    /// <summary>
+    /// Returns the log position that covers a read or a write that has just completed, or null if there is none to
+    /// send.
+    /// </summary>
+    /// <exception cref="LoomException">NewEpoch, if this observer has left the history meanwhile.</exception>
     public string? After(StoreHistory history)
     {
         Lineage? own = store.Lineage();
@@ -57,7 +65,7 @@ internal sealed class ClientPositions(ILoomReplica store)
             return history;
         }
 
-        // This replica may only be behind the client's last server.
+        // This replica may only be behind the client's last server, so catch up with the cluster and look again.
         await store.ConfirmAsync(CancellationToken.None);
         own = Require(cluster);
         if (own.Contains(seen))

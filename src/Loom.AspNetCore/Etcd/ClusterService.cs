@@ -6,14 +6,14 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>etcd's Cluster: the members, and how they change.</summary>
+/// <summary>Serves etcd's Cluster service, which lists, adds, updates, promotes and removes members.</summary>
 internal sealed class ClusterService(ILoomReplica store, Callers callers, HeaderSource headers, NodeAddresses addresses)
     : Wire.Cluster.ClusterBase
 {
     /// <summary>
-    /// Open to every caller, as in etcd 3.4: Patroni asks for the members before it logs in. Late etcd 3.5 wants a
-    /// token for this call, so Patroni 3.0 cannot use it as a store. The response tells only addresses, and the caller
-    /// already has one of them.
+    /// Lists the members. As in etcd 3.4 it needs no login, because Patroni asks for the members before it logs in.
+    /// (Late etcd 3.5 wants a token for this call, so Patroni 3.0 cannot use it as a store.) The response reveals only
+    /// addresses, and the caller already has one of them.
     /// </summary>
     public override async Task<Wire.MemberListResponse> MemberList(
         Wire.MemberListRequest request,
@@ -25,7 +25,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
             await store.ReadBarrierAsync(CancellationToken.None);
         }
 
-        // Go's client takes its endpoints from this list. After an empty one it would never call a server again.
+        // Never return an empty list. Go's client takes its endpoints from it, and would never call a server again.
         Wire.MemberListResponse response = new() { Header = headers.WithoutRevision(), Members = { Members() } };
         return response.Members.Count > 0
             ? response
@@ -36,8 +36,9 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     }
 
     /// <summary>
-    /// A new member has no data, so it does not vote yet, whatever the request says: it becomes a voter once it has
-    /// caught up. etcd's call names neither it nor its datacenter: the member says both when it comes.
+    /// Adds a member. A new member has no data, so it does not vote yet, even if the request asks for a voter. It
+    /// becomes one once it has caught up. etcd's request has no name and no datacenter, so the member reports both when
+    /// it starts.
     /// </summary>
     public override async Task<Wire.MemberAddResponse> MemberAdd(
         Wire.MemberAddRequest request,
@@ -88,14 +89,19 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
         return new Wire.MemberPromoteResponse { Header = headers.WithoutRevision(), Members = { Members() } };
     }
 
-    /// <summary>etcd's calls have no field for a reason, and etcd lets a cluster shrink.</summary>
+    /// <summary>
+    /// Applies one change of the members, and accepts the risk of tolerating fewer failures. etcd lets a cluster
+    /// shrink, and its calls have no field for the reason that Loom would ask for.
+    /// </summary>
     private static async Task ChangeAsync(ILoomCluster cluster, MemberStep step) =>
         _ = await cluster.ChangeAsync(
             new MembershipChange([step]) { AcceptRisk = MembershipChange.EtcdReason },
             CancellationToken.None
         );
 
-    /// <summary>Peer URLs as etcd takes them: at least one, each with a scheme and a port.</summary>
+    /// <summary>
+    /// Validates peer URLs as etcd does: there must be at least one, and each needs a scheme and a port.
+    /// </summary>
     private static string[] UrlsOf(IEnumerable<string> given)
     {
         try

@@ -1,6 +1,9 @@
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>The bytes of a budget that each connection holds. The budget's lock guards all but <see cref="Total"/>.</summary>
+/// <summary>
+/// Counts how many bytes of a memory budget each connection holds. The budget's lock must be held for every member
+/// except <see cref="Total"/>.
+/// </summary>
 internal sealed class ConnectionBytes
 {
     private readonly Dictionary<string, long> held = [];
@@ -10,7 +13,10 @@ internal sealed class ConnectionBytes
 
     public long Of(string connection) => held.GetValueOrDefault(connection);
 
-    /// <summary>A negative number gives bytes back. A connection that holds none is forgotten.</summary>
+    /// <summary>
+    /// Adds to the bytes of a connection, or releases bytes if the number is negative. A connection that holds none is
+    /// forgotten.
+    /// </summary>
     public void Add(string connection, long bytes)
     {
         total += bytes;

@@ -6,8 +6,8 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// etcd's v3election: elections for clients without its recipes. <c>LoomElection</c>, <c>etcdctl elect</c> and this
-/// wait in one line.
+/// Serves etcd's v3election service, for clients that have no election recipe of their own. Its candidates wait in the
+/// same queue as those of <c>LoomElection</c> and <c>etcdctl elect</c>.
 /// </summary>
 internal sealed class ElectionService(Callers callers, HeaderSource headers, OpenStreams streams, SharedClaims shared)
     : Wire.Election.ElectionBase
@@ -24,7 +24,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
                 ending.Token
             );
 
-            // As etcd's: the header is that of the claim, however long it waited.
+            // As in etcd, the header has the revision of the claim, however long the candidate has waited.
             return new Wire.CampaignResponse { Header = headers.At(claim.Revision), Leader = Key(request.Name, claim) };
         });
 
@@ -41,7 +41,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
 
     public override async Task<Wire.ResignResponse> Resign(Wire.ResignRequest request, ServerCallContext context)
     {
-        // Who does not lead any more has nothing to resign from, and that is no error.
+        // Resigning after the leadership was lost does nothing, and is not an error.
         LockEntry claim = Claimed(request.Leader);
         (_, Revision revision) = await new LockQueue(callers.For(context), claim.Key).LeaveAsync(
             claim,
@@ -59,7 +59,9 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
         return Response(seen ?? throw ClaimError.Unknown(ClaimError.NoLeader));
     }
 
-    /// <summary>Each leader, and each of its values, until the client goes or the node stops.</summary>
+    /// <summary>
+    /// Streams each new leader, and each new value of a leader, until the client leaves or the node stops.
+    /// </summary>
     public override Task Observe(
         Wire.LeaderRequest request,
         IServerStreamWriter<Wire.LeaderResponse> responseStream,

@@ -10,11 +10,12 @@ using Loom.Store.Model;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// What every call has in common, as in etcd's own interceptors: it is counted, one that asks for a leader is refused
-/// where none is known, and what the store refuses leaves in etcd's words (<see cref="CallError"/>). No service does any
-/// of it by itself, so none can forget it.
+/// The gRPC interceptor that does what every call needs, as etcd's own interceptors do, so that no service can forget
+/// it. It counts the call, refuses it if it requires a leader and none is known, and translates the store's errors into
+/// etcd's (<see cref="CallError"/>).
 /// </summary>
-/// <remarks>One interceptor for all: each costs every call two asynchronous methods.</remarks>
+/// <remarks>One interceptor does all of this, because each further one would cost every call two asynchronous
+/// methods.</remarks>
 internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, CallMetrics metrics) : Interceptor
 {
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(

@@ -4,18 +4,18 @@ using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>The limits that shape etcd's API, with its defaults.</summary>
+/// <summary>The limits on requests and responses of etcd's API, with their defaults.</summary>
 internal sealed record EtcdLimits
 {
     /// <summary>
-    /// How far beyond <see cref="MaxRequestBytes"/> gRPC itself still takes a message: etcd responds with two codes, one
-    /// per limit.
+    /// How far beyond <see cref="MaxRequestBytes"/> gRPC itself still accepts a message. etcd has the same two limits,
+    /// and responds with a different code for each.
     /// </summary>
     public const int GrpcOverheadBytes = 512 * 1024;
 
     /// <summary>
-    /// The log holds a write in its own encoding, which may be a little longer than etcd's: the wire's limit should be
-    /// the one that decides.
+    /// The extra bytes that the store allows for a write. The log holds a write in its own encoding, which may be a
+    /// little longer than etcd's, and the limit on the wire should be the one that decides.
     /// </summary>
     private const int EncodingBytes = 64 * 1024;
 
@@ -23,19 +23,22 @@ internal sealed record EtcdLimits
     public const int MaxRequestBytesLimit = LoomOptions.MaxRequestBytesLimit - EncodingBytes;
 
     /// <summary>
-    /// etcd measures not the request but the raft entry around it: a header with a random id of up to 64 bits (tags and
-    /// lengths 4 bytes, the id up to 10), and the tag of the request.
+    /// The bytes that etcd adds to a request before it checks the size, because it measures the Raft entry around the
+    /// request. They are a header with a random id of up to 64 bits (4 bytes of tags and lengths, up to 10 for the id),
+    /// and the request's tag.
     /// </summary>
     private const int EntryHeaderBytes = 4 + 10 + 1;
 
-    /// <summary>The largest request that a client may send, as etcd measures it.</summary>
+    /// <summary>The option that sets the max size of a client's request, as etcd measures it.</summary>
     public static RangeOption<int> RequestBytes { get; } =
         StoreOptionTable.MaxRequestBytes with
         {
             Most = MaxRequestBytesLimit,
         };
 
-    /// <summary>Memory for all large responses together, while they are read and sent.</summary>
+    /// <summary>
+    /// The option that sets the memory for all large responses together, while they are read and sent.
+    /// </summary>
     public static RangeOption<long> ResponseMemory { get; } =
         new(
             nameof(ResponseMemoryBytes),
@@ -51,25 +54,27 @@ internal sealed record EtcdLimits
 
     public int MaxRequestBytes { get; init; } = RequestBytes.Default;
 
-    /// <summary>How long a response waits for its client to take more of it. etcd waits for ever.</summary>
+    /// <summary>How long a response waits for its client to receive more of it. etcd waits for ever.</summary>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     public long ResponseMemoryBytes { get; init; } = ResponseMemory.Default;
 
-    /// <summary>How long a large response waits for its turn.</summary>
+    /// <summary>How long a large response waits for memory before its call is refused.</summary>
     public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the JSON gateway waits for a request that has begun to arrive.</summary>
+    /// <summary>How long the server waits for the rest of a request that has started to arrive.</summary>
     public TimeSpan BodyTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     public int MaxMessageBytes => MaxRequestBytes + GrpcOverheadBytes;
 
-    /// <summary>What the store must accept for a request of <see cref="MaxRequestBytes"/>.</summary>
+    /// <summary>
+    /// The size of write that the store must accept, so that a request of <see cref="MaxRequestBytes"/> fits.
+    /// </summary>
     public int MaxEncodedBytes => MaxRequestBytes + EncodingBytes;
 
     /// <summary>
-    /// True when etcd would call a write too large. Its id is a byte shorter in half of its members, so one size is
-    /// refused here that some of them take.
+    /// Returns whether etcd would refuse this write as too large. In half of etcd's members the entry's id is a byte
+    /// shorter, so there is one size that is refused here and that some of them accept.
     /// </summary>
     public bool IsTooLarge(IMessage request)
     {

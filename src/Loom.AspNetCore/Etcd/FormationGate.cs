@@ -5,22 +5,28 @@ using Loom.Client.Translation;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Until its cluster has formed a member applies nothing, and the store says so after three election timeouts. A client
-/// with less time would have left by then, and would have to take its write for one whose outcome is unknown. So writes
-/// wait here, and their response comes while the client still listens.
+/// Holds writes back until the cluster has formed, and refuses them as "not applied" while the client is still waiting.
 /// </summary>
+/// <remarks>Until its cluster has formed a member applies nothing, but the store says so only after three election
+/// timeouts. A client with a shorter deadline would have left by then, and would have to treat the outcome of its write
+/// as unknown. So a write waits here for at most half of the time to its deadline.</remarks>
 internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private volatile bool formed;
 
-    /// <exception cref="RpcException">Unavailable: it has not formed. Nothing was applied.</exception>
+    /// <summary>Completes when the call may go on. Only a write waits, and only until the cluster has formed.</summary>
+    /// <exception cref="RpcException">Unavailable, if the cluster has not formed in time. Nothing was
+    /// applied.</exception>
     public ValueTask PassAsync(ServerCallContext context) =>
         formed || !Writes(context.Method) || IsLocalLogin(context)
             ? ValueTask.CompletedTask
             : new ValueTask(WaitAsync(context));
 
-    /// <summary>It writes nothing here, and the caller must get on to the status, which says what is missing.</summary>
+    /// <summary>
+    /// Returns whether the call is a login that accepts a local token. It passes the gate, because it writes nothing
+    /// here, and its caller must get on to the status, which says what the cluster is missing.
+    /// </summary>
     private static bool IsLocalLogin(ServerCallContext context) =>
         context.Method == "/etcdserverpb.Auth/Authenticate"
         && context.GetHttpContext().Request.Headers.ContainsKey(CallMetadata.AllowLocalLogin);

@@ -4,7 +4,9 @@ using Google.Protobuf;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>A message as gRPC sends it: a byte that says "not compressed", its size in four bytes, and the message.</summary>
+/// <summary>
+/// Writes a message in gRPC's framing: a byte that says "not compressed", the size in four bytes, and the message.
+/// </summary>
 internal static class GrpcFrame
 {
     public const int HeaderBytes = 1 + sizeof(int);

@@ -7,9 +7,9 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Makes response headers. Cluster, member and term rarely change, so the status behind them is read
-/// at most every 10 ms, not per call;
-/// the revision is always the response's own.
+/// Builds the headers of etcd's responses, and tells whether this member has a leader. The cluster, member and term
+/// rarely change, so the status is cached for 10 ms instead of being read for each call. The revision is always the
+/// response's own.
 /// </summary>
 internal sealed class HeaderSource(ILoomReplica store)
 {
@@ -18,22 +18,25 @@ internal sealed class HeaderSource(ILoomReplica store)
 
     public ClientPositions Positions { get; } = new(store);
 
-    /// <summary>A leader is known, or a failover is under way.</summary>
+    /// <summary>True if a leader is known, or a failover is under way.</summary>
     public bool HasLeader => Current().HasLeader;
 
-    /// <summary>No leader was heard for three election timeouts (N5).</summary>
+    /// <summary>True if this member has heard no leader for three election timeouts (rule N5).</summary>
     public bool IsLeaderLost => Current().NoQuorum;
 
     /// <summary>
-    /// etcd's clients may send <c>hasleader: true</c>: better an error at once than a response from a member that knows
-    /// no leader.
+    /// Returns whether the call has the header <c>hasleader: true</c>. With it, an etcd client asks for an immediate
+    /// error instead of a response from a member that knows no leader.
     /// </summary>
     public static bool AsksForLeader(ServerCallContext context) =>
         context.GetHttpContext().Request.Headers.TryGetValue("hasleader", out StringValues values)
         && values.Count > 0
         && values[0] == "true";
 
-    /// <exception cref="RpcException">Unavailable: it was asked for, and there is none.</exception>
+    /// <summary>
+    /// Refuses the call if it requires a leader (<see cref="AsksForLeader"/>) and this member knows none.
+    /// </summary>
+    /// <exception cref="RpcException">Unavailable, if the call is refused.</exception>
     public void RequireLeaderIfAsked(ServerCallContext context)
     {
         if (AsksForLeader(context) && !HasLeader)

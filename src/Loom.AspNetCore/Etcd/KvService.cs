@@ -7,10 +7,14 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// etcd's KV: each method is one translation, one call, one translation.
-/// The calls get no token: cancelling would stop only the waiting, the store bounds that itself (5 s + 2 election
-/// timeouts), and the client ends a call at its deadline.
+/// Serves etcd's KV service. Each method translates its request, calls the store, and translates the result.
 /// </summary>
+/// <remarks>
+/// <para>A call first runs with a small limit for its response. If the store reports a larger one, the call waits for
+/// memory in the <see cref="ResponseBudget"/> and runs again.</para>
+/// <para>The store gets no cancellation token, because cancelling would stop only the waiting. The store bounds that
+/// itself (5 s and two election timeouts), and the client ends a call at its deadline.</para>
+/// </remarks>
 internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimits limits, ResponseBudget responses)
     : Wire.KV.KVBase
 {
@@ -34,7 +38,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 
         if (result is null || !responses.TryHold(context.GetHttpContext().Response, bytes))
         {
-            // A call that waits for memory holds none.
+            // Drop the result first, because a call that waits for memory must hold none.
             result = null;
             result = await ReadLargeAsync(store, query, bytes, context);
         }
@@ -44,7 +48,10 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         return response;
     }
 
-    /// <summary>etcd 3.7's. Like etcd it takes no order and no filter that needs the whole range in memory.</summary>
+    /// <summary>
+    /// Streams a range in chunks, as etcd 3.7 does. Like etcd, it accepts no order and no filter that would need the
+    /// whole range in memory.
+    /// </summary>
     public override Task RangeStream(
         Wire.RangeRequest request,
         IServerStreamWriter<Wire.RangeStreamResponse> responseStream,
@@ -120,7 +127,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         return new Wire.CompactionResponse { Header = headers.At(revision) };
     }
 
-    /// <summary>A delete of a range that responds with what it deleted.</summary>
+    /// <summary>Deletes a range and returns the deleted pairs, waiting for memory first if they are large.</summary>
     private async Task<DeleteResult> DeleteAsync(ILoomReplica store, DeleteOperation delete, ServerCallContext context)
     {
         try
@@ -135,14 +142,17 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         }
         catch (ResponseTooLargeException large)
         {
-            // It was not proposed.
+            // It is safe to try again, because a delete whose response is too large was never proposed.
             return await responses.WriteAsync(context, large.Bytes, bytes => new ValueTask<DeleteResult>(
                 store.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
             ));
         }
     }
 
-    /// <summary>The first look has waited for what the consistency promises.</summary>
+    /// <summary>
+    /// Reads a large range once the budget has memory for it. A local read is enough, because the first attempt has
+    /// already waited for the consistency that the client asked for.
+    /// </summary>
     private Task<RangeResult> ReadLargeAsync(
         ILoomReplica store,
         RangeQuery query,
@@ -153,7 +163,10 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
             store.RangeAsync(query with { MaxBytes = bytes }, ReadConsistency.Local, CancellationToken.None)
         );
 
-    /// <summary>One that writes was not proposed.</summary>
+    /// <summary>
+    /// Runs a transaction again once the budget has memory for its large response. That is safe even if it writes,
+    /// because the first attempt was never proposed.
+    /// </summary>
     private Task<TransactionResult> TransactLargeAsync(
         ILoomReplica store,
         Transaction transaction,
@@ -197,11 +210,12 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     }
 
     /// <summary>
-    /// A read that may be stale may ask for a revision that is not applied here yet. Another member may have given it
-    /// to the client a moment ago: Go's transactions in memory read so, over all members.
-    /// So the read is asked again through the quorum. There, only a revision that no client has written yet is in the
-    /// future. (etcd refuses at once.)
+    /// Runs a read that may be stale, and repeats it through the quorum if it asks for a revision that is not applied
+    /// here yet.
     /// </summary>
+    /// <remarks>Another member may have given that revision to the client a moment ago. Go's software transactional
+    /// memory reads like that, over all members. After the repeat, only a revision that no client has written yet is
+    /// refused as being in the future. (etcd refuses at once.)</remarks>
     private static async ValueTask<TResult> ReadHereAsync<TRead, TResult>(
         TRead read,
         ReadConsistency asked,

@@ -1,9 +1,9 @@
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Ends the streams of clients that asked for a leader (<c>hasleader</c>), once this member has heard none for three
-/// election timeouts: their watches would be silent, their leases would run out.
-/// One look for all of them, not one each: ten thousand streams would look ten thousand times.
+/// Ends the streams of clients that require a leader (<c>hasleader</c>), once this member has heard none for three
+/// election timeouts. Otherwise their watches would stay silent, and their leases would expire. One timer checks for
+/// all streams, so that ten thousand streams do not make ten thousand checks.
 /// </summary>
 internal sealed class LeaderLoss : IDisposable
 {
@@ -21,11 +21,12 @@ internal sealed class LeaderLoss : IDisposable
     }
 
     /// <summary>
-    /// Fires when there is no leader any more. A stream takes it when it begins; with none there it was refused before.
+    /// Returns a token that is cancelled when the leader is lost. A stream takes it when it starts. If there is no
+    /// leader at that moment, the stream was refused before.
     /// </summary>
     public CancellationToken Take()
     {
-        // A node that no stream has asked need not wake up for this.
+        // The timer starts with the first such stream, so that a node without any need not wake up.
         if (!Interlocked.Exchange(ref isLooking, true))
         {
             _ = timer.Change(Period, Period);
@@ -43,12 +44,12 @@ internal sealed class LeaderLoss : IDisposable
             return;
         }
 
-        // A stream that begins from now on belongs to the next loss. The old source has served its purpose when it
-        // fires, and holds nothing that would need disposing.
+        // A stream that starts from now on waits for the next loss. The old source is done once it is cancelled, and
+        // holds nothing that needs disposing.
         CancellationTokenSource ended = lost;
         lost = new CancellationTokenSource();
 
-        // Not on the timer's thread: what waits for the token would go on there, one stream after the other.
+        // Cancel asynchronously. Otherwise all streams would continue on the timer's thread, one after the other.
         _ = ended.CancelAsync();
     }
 }

@@ -7,15 +7,19 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// etcd's Lease: each method is one translation and one call; any member responds, and renewals of all streams of this
-/// one go into the log together.
+/// Serves etcd's Lease service. Each method translates its request into one call of the store. Any member can respond,
+/// and the renewals of all streams of this member go into the log together.
 /// </summary>
 internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenStreams streams) : Wire.Lease.LeaseBase
 {
-    /// <summary>More than the store grants, and not more than a span of time holds.</summary>
+    /// <summary>
+    /// The bound to which a requested TTL is clamped. It is more than the store grants, and still fits a TimeSpan.
+    /// </summary>
     private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
 
-    /// <summary>Renewals of one stream that are under way; who sends more waits until a response has gone out.</summary>
+    /// <summary>
+    /// The max number of renewals under way on one stream. Further requests wait until a response has gone out.
+    /// </summary>
     private const int MaxPipelined = 1024;
 
     private static readonly WriteOptions Unflushed = new(WriteFlags.BufferHint);
@@ -54,10 +58,12 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     /// <summary>
-    /// One response per request, in their order; many may be under way at a time. A half-close ends the stream once all
-    /// have their responses (unlike a watch's). A renewal that fails ends it with the error, as etcd's does:
-    /// the client then looks for another member, and its leases live on until they are due.
+    /// Renews leases, and sends one response for each request, in their order. Many renewals may be under way at a
+    /// time.
     /// </summary>
+    /// <remarks>Unlike on a watch, a half-close ends the stream once all requests have their responses. A renewal that
+    /// fails ends the stream with its error, as in etcd. The client then looks for another member, and its leases live
+    /// on until they expire.</remarks>
     public override Task LeaseKeepAlive(
         IAsyncStreamReader<Wire.LeaseKeepAliveRequest> requestStream,
         IServerStreamWriter<Wire.LeaseKeepAliveResponse> responseStream,
@@ -130,8 +136,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     /// <summary>
-    /// What one log entry renewed is sent back in one packet, as far as it is next in order: nothing is held back for an
-    /// response that is not there yet.
+    /// Sends the results of renewals in order. Those that are ready together, as when one log entry has renewed them,
+    /// go in one packet. No response is held back for a later one that is not ready yet.
     /// </summary>
     private async Task SendAsync(
         ChannelReader<Task<LeaseRenewal>> results,
@@ -153,8 +159,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
 
                 LeaseRenewal lease = await result.WaitAsync(ending);
 
-                // Of a lease that is gone the field is absent, in JSON too: clients take anything else there for a
-                // lease that lives.
+                // For a lease that is gone the TTL is 0, so the field is absent, in JSON too. Clients take any other
+                // value for a lease that lives.
                 Wire.LeaseKeepAliveResponse response = new()
                 {
                     Header = headers.At(lease.Revision),
@@ -170,7 +176,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     /// <summary>
-    /// Asks for each renewal as its request comes; never throws: what is wrong goes to the reader of the responses.
+    /// Starts each renewal as its request arrives. It never throws, but passes an error to the reader of
+    /// <paramref name="results"/>.
     /// </summary>
     private static async Task ReadAsync(
         ILoomReplica store,
@@ -183,8 +190,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         {
             while (await requests.MoveNext(cancellationToken))
             {
-                // Not with the stream's token: the renewal is on its way, and each such wait would cost more than the
-                // rest of it.
+                // The stream's token is not passed. The renewal is on its way anyway, and a cancellable wait would cost
+                // more than the rest of it.
                 Task<LeaseRenewal> result = store.Leases.KeepAliveAsync(
                     new LeaseId(requests.Current.ID),
                     CancellationToken.None
@@ -194,7 +201,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
 
             results.Complete();
         }
-        // A client that goes, a connection that breaks, a stream that this side ends: each is the end of the stream.
+        // The stream ends in each case: the client has left, the connection has broken, or this side has cancelled.
         catch (Exception exception)
         {
             results.TryComplete(exception is OperationCanceledException ? null : exception);

@@ -5,8 +5,8 @@ using Wire = Loom.Client.Protos.Etcd.Locks;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// etcd's v3lock: locks for clients without its recipes. <c>LoomLock</c>, <c>etcdctl lock</c> and this wait in one
-/// line.
+/// Serves etcd's v3lock service, for clients that have no lock recipe of their own. Its callers wait in the same queue
+/// as those of <c>LoomLock</c> and <c>etcdctl lock</c>.
 /// </summary>
 internal sealed class LockService(Callers callers, HeaderSource headers, OpenStreams streams, SharedClaims shared)
     : Wire.Lock.LockBase

@@ -8,34 +8,42 @@ using Loom.Raft.Platform;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Gives a token for a password, to etcd's API and to the dashboard. A login needs a quorum. Loom's own tools may fall back
-/// on a local login: this member checks the password against its own state, and only this process knows the token
-/// (decision 0016).
+/// Exchanges a password for a token, for etcd's API and for the dashboard, and reads such tokens back.
 /// </summary>
+/// <remarks>A login needs a quorum, but operators need their tools most when there is none. So Loom's own tools may
+/// fall back to a <i>local login</i>: this member checks the password against its own state, and signs a token that
+/// only this process accepts (decision 0016).</remarks>
 internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedTokens? signed = null)
 {
     private const string LocalPrefix = "local-";
 
-    // A member notices the loss of its quorum only after seconds, and a quorum with full disks commits no login at all.
+    // How long a login waits for a quorum before it falls back. It needs a timeout, because a member notices the loss
+    // of its quorum only after seconds, and a quorum with full disks commits no login at all.
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(1);
 
-    // Use does not extend it.
+    // The lifetime of a local token. Using the token does not extend it.
     private static readonly TimeSpan LocalTimeToLive = TimeSpan.FromMinutes(5);
 
     private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
 
-    // Its key loads OpenSSL, and most members never need it.
+    // The signer of local tokens is lazy, because its key loads OpenSSL, and most members never need it.
     private readonly Lazy<SignedTokens> local = new(() =>
         new(TokenKey.Of("HS256", RandomNumberGenerator.GetBytes(32), null), LocalTimeToLive)
     );
 
     public static bool IsLocal(string token) => token.StartsWith(LocalPrefix, StringComparison.Ordinal);
 
-    /// <summary>Whose token it is. The store gives no rights to one that is not valid.</summary>
+    /// <summary>
+    /// Returns the identity that a token stands for. An invalid token gives an identity to which the store grants no
+    /// rights.
+    /// </summary>
     public LoomIdentity Read(string token) =>
         (IsLocal(token) ? local.Value.Read(token[LocalPrefix.Length..]) : signed?.Read(token))
         ?? LoomIdentity.FromToken(token);
 
+    /// <summary>
+    /// Checks a password and returns a token. It falls back to a local login if the request allows that.
+    /// </summary>
     /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
     public async Task<AuthToken> LogInAsync(ILoomAuth auth, LoginRequest request, CancellationToken cancellationToken)
     {
@@ -114,19 +122,24 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
                 };
 }
 
-/// <summary>One login. It is no record, so that no text of it shows the password.</summary>
+/// <summary>
+/// The name, password and origin of one login. It is not a record, so that ToString cannot reveal the password.
+/// </summary>
 internal sealed class LoginRequest(string user, string password, IPAddress? address, string peer)
 {
     public string User => user;
 
     public string Password => password;
 
-    /// <summary>The caller, for the log.</summary>
+    /// <summary>A description of the caller, for the log.</summary>
     public string Peer => peer;
 
-    /// <summary>Logins of different networks take turns.</summary>
+    /// <summary>
+    /// The network that the caller's address belongs to. Logins from different networks take turns, so that one cannot
+    /// shut out the others.
+    /// </summary>
     public string Origin => address is null ? "" : UnfinishedHandshakes<object>.NetworkOf(address).ToString();
 
-    /// <summary>The caller accepts a token that counts only on this member.</summary>
+    /// <summary>True if the caller accepts a token that is valid only on this member.</summary>
     public bool AllowsLocal { get; init; }
 }

@@ -5,14 +5,22 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>etcd's Maintenance: each method is one translation and one call.</summary>
+/// <summary>
+/// Serves etcd's Maintenance service: status, hashes, alarms, snapshots and the transfer of leadership. Each method
+/// translates its request into a call of the store.
+/// </summary>
 internal sealed class MaintenanceService(Callers callers, HeaderSource headers, EtcdLimits limits, EtcdVersion version)
     : Wire.Maintenance.MaintenanceBase
 {
-    /// <summary>Few messages, and none whose bytes are a large object in a .NET client.</summary>
+    /// <summary>
+    /// The size of a snapshot's messages. It keeps them few, and each off the large object heap of a .NET client.
+    /// </summary>
     private const int SnapshotBlobBytes = 80 * 1024;
 
-    /// <summary>Local, like etcd's: a member without a quorum serves it too, and says so among the errors.</summary>
+    /// <summary>
+    /// Returns this member's status. As in etcd it is local, so a member without a quorum serves it too, and says so
+    /// among the errors.
+    /// </summary>
     public override async Task<Wire.StatusResponse> Status(Wire.StatusRequest request, ServerCallContext context)
     {
         LoomStatus status = (await callers.RequireUserAsync(context)).Status;
@@ -43,7 +51,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             response.Errors.Add(failure);
         }
 
-        // Go's text of the message, as etcd puts it there.
+        // Each alarm has the text that Go prints for its message, as in etcd.
         response.Errors.Add(
             AlarmTranslation
                 .All(status.Alarms)
@@ -70,8 +78,8 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// etcd hashes its database file, which no other member has byte by byte; here it is the hash of the history, equal
-    /// on all members at one revision.
+    /// Returns the hash of the history, which is equal on all members at one revision. etcd hashes its database file
+    /// instead, which no other member has byte for byte.
     /// </summary>
     public override async Task<Wire.HashResponse> Hash(Wire.HashRequest request, ServerCallContext context)
     {
@@ -80,8 +88,8 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// Nothing is to be done: space that compaction freed is given back as the node runs. etcd's response has no header
-    /// either.
+    /// Does nothing but check that the caller is root, because the node returns the space that compaction has freed
+    /// while it runs. The response has no header, as in etcd.
     /// </summary>
     public override async Task<Wire.DefragmentResponse> Defragment(
         Wire.DefragmentRequest request,
@@ -101,7 +109,8 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         );
 
     /// <summary>
-    /// Asks through the quorum as etcd does, so that what was raised before the call is in the response.
+    /// Lists, raises or disarms alarms. As in etcd, a list is read through the quorum, so that it has each alarm that
+    /// was raised before the call.
     /// </summary>
     public override async Task<Wire.AlarmResponse> Alarm(Wire.AlarmRequest request, ServerCallContext context)
     {
@@ -140,10 +149,11 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// This member's state as one archive (docs/contribute/data-files.md), made while it is sent; one blob is in memory
-    /// at a time, and who reads slowly slows only this call down. Like etcd's it is not linearizable, and a member
-    /// without a quorum gives what it has. Two at a time.
+    /// Streams this member's state as one archive (docs/contribute/data-files.md), which is made while it is sent.
     /// </summary>
+    /// <remarks>Only the blob being sent and the next one are in memory, and a slow reader slows only its own call. As
+    /// in etcd the snapshot is not linearizable, so a member without a quorum sends what it has. At most two run at a
+    /// time.</remarks>
     public override async Task Snapshot(
         Wire.SnapshotRequest request,
         IServerStreamWriter<Wire.SnapshotResponse> responseStream,
@@ -166,7 +176,8 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         );
         while (length > 0)
         {
-            // The last message must say so: a client that reads by remaining bytes would end too early, or never.
+            // Read ahead, because exactly the last message must have 0 remaining bytes. Otherwise a client that goes by
+            // that number would end too early, or never.
             int following = await backup.ReadAtLeastAsync(
                 next,
                 next.Length,
@@ -193,8 +204,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// A reader that has stopped would hold one of two places, and history that compaction should free. Ending the
-    /// write resets its stream: it finds the call cancelled.
+    /// Sends one message of a snapshot, with a timeout. A reader that has stopped would hold one of the two places for
+    /// snapshots, and history that compaction should free. The timeout resets the stream, so that reader finds its call
+    /// cancelled.
     /// </summary>
     private async Task SendAsync(
         IServerStreamWriter<Wire.SnapshotResponse> stream,
@@ -220,7 +232,10 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         }
     }
 
-    /// <summary>Only the leader hands over, as etcd's; its response has no header.</summary>
+    /// <summary>
+    /// Transfers leadership to another member. As in etcd, only the leader accepts this call, and the response has no
+    /// header.
+    /// </summary>
     public override async Task<Wire.MoveLeaderResponse> MoveLeader(
         Wire.MoveLeaderRequest request,
         ServerCallContext context

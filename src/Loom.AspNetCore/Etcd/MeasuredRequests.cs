@@ -10,19 +10,20 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// The requests of one gRPC call on their way to gRPC's reader. A large one takes room (<see cref="RequestBudget"/>) as
-/// it arrives, and its fields are counted when it is whole, before the parser sees it. The room is free again when the
-/// request has been read.
+/// Wraps the request body of one gRPC call, so that a request cannot exhaust the server's memory before it is parsed.
 /// </summary>
 /// <remarks>
-/// A large request that has begun must go on: each step of room has <paramref name="timeout"/> to be followed by the
-/// next one. Otherwise a client that sends a byte now and then would hold the room for ever.
+/// <para>A large request takes memory from the <see cref="RequestBudget"/> as it arrives. When it is complete, its
+/// fields are counted before the parser sees it. The memory is released when the request has been read.</para>
+/// <para>A large request that has started must keep arriving: after each step of memory that it takes, it has
+/// <paramref name="timeout"/> to need the next one or to end. Otherwise a client that sends a byte now and then would
+/// hold the memory for ever.</para>
 /// </remarks>
 internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, RequestBudget budget, TimeSpan timeout)
     : PipeReader,
         IRequestBodyPipeFeature
 {
-    // gRPC's: whether it is compressed, and its length.
+    // The size of gRPC's frame header, which says whether the message is compressed, and its length.
     private const int HeaderBytes = 5;
     private const byte Compressed = 1;
 
@@ -78,8 +79,8 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     }
 
     /// <summary>
-    /// The call has ended, and holds no room any more. gRPC completes no reader, and leaves a request that it refuses
-    /// where it is. A read of a stream may still be under way.
+    /// Releases the call's memory when the call has ended. That is needed because gRPC never completes the reader, and
+    /// leaves a request that it refuses unread. A read of a stream may still be under way.
     /// </summary>
     public void End()
     {
@@ -93,7 +94,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read) => Measure(await read);
 
-    /// <summary>The rest of a large request.</summary>
+    /// <summary>Reads more of a large request, and fails if nothing arrives before the request's timeout.</summary>
     private async ValueTask<ReadResult> ReadOnAsync(CancellationToken cancellationToken)
     {
         using CancellationTokenSource slow = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -104,7 +105,8 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         }
         catch (Exception exception)
         {
-            // Nothing reads on after a failure. A cancelled read may be repeated, and then measures anew.
+            // Release the memory, because nothing reads on after a failure. A cancelled read may be repeated, and then
+            // measures anew.
             Give();
             if (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested)
             {
@@ -125,7 +127,8 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         begin = read.Buffer.Start;
         if (read.Buffer.FirstSpan is [Compressed, ..])
         {
-            // In etcd's words, which has no decompressor: 2 MiB could become gigabytes.
+            // Compression is refused, because 2 MiB could become gigabytes. The text is that of etcd, which has no
+            // decompressor.
             throw new RpcException(
                 new Status(StatusCode.Unimplemented, "grpc: Decompressor is not installed for grpc-encoding")
             );
@@ -178,7 +181,8 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         {
             Give();
 
-            // Only a transaction has honest reasons for many fields, and etcd's words for too many.
+            // Only a transaction has good reasons for many fields, so only it gets etcd's error for too many
+            // operations.
             throw shape.Type == Loom.Client.Protos.Etcd.TxnRequest.Descriptor || shape.IsOfLoomClient
                 ? EtcdError.Refused(LoomErrorCode.TooManyOperations)
                 : new RpcException(

@@ -1,27 +1,30 @@
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// A bound in bytes on what the requests that are being read hold at a moment. A call that needs no more than
-/// <see cref="FreeBytes"/> takes nothing of it, so small calls never wait for large ones.
+/// Limits how many bytes the requests that are being read hold together. A call that needs no more than
+/// <see cref="FreeBytes"/> takes nothing from the budget, so small calls never wait for large ones.
 /// </summary>
-/// <param name="bytes">For all requests together.</param>
-/// <param name="share">For those of one connection.</param>
+/// <param name="bytes">The limit for all requests together.</param>
+/// <param name="share">The limit for the requests of one connection.</param>
 internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
 {
-    /// <summary>What a call may hold without asking. More is taken in steps of this size.</summary>
+    /// <summary>The bytes that a call may hold without using the budget. More is taken in steps of this size.</summary>
     public const int FreeBytes = 64 * 1024;
 
     private readonly Lock gate = new();
     private readonly ConnectionBytes taken = new();
 
-    /// <summary>The most that the requests of one connection may hold.</summary>
+    /// <summary>The max number of bytes that the requests of one connection may hold.</summary>
     public long Share => Math.Min(bytes, share);
 
     public long Taken => taken.Total;
 
-    /// <summary>A room of a part of the memory that the process may use. One connection may hold half of it.</summary>
-    /// <param name="part">16 is a sixteenth.</param>
-    /// <param name="least">Not less than this.</param>
+    /// <summary>
+    /// Creates a budget of a fraction of the memory that the process may use. One connection may hold half of the
+    /// budget.
+    /// </summary>
+    /// <param name="part">The divisor. For example, 16 gives a sixteenth of the memory.</param>
+    /// <param name="least">The min size of the budget in bytes.</param>
     public static MemoryBudget OfMemory(int part, long least)
     {
         long bytes = Math.Max(least, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / part);
@@ -29,7 +32,8 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
     }
 
     /// <summary>
-    /// Makes what a call holds fit what it needs. False: there is no room, and the call keeps what it held.
+    /// Raises the bytes that a call holds until they cover <paramref name="needed"/>. Returns false if the budget has
+    /// no room, and the call then keeps what it held.
     /// </summary>
     public bool TryGrow(string connection, ref long held, long needed)
     {
@@ -53,7 +57,7 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
         return true;
     }
 
-    /// <summary>Gives back all that a call holds.</summary>
+    /// <summary>Returns all bytes that a call holds to the budget.</summary>
     public void Give(string connection, ref long held)
     {
         if (held != 0)

@@ -4,15 +4,15 @@ using Google.Protobuf.Reflection;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Which fields of a message hold messages. That is all that is needed to count the fields of a request on the wire,
-/// before the parser makes an object of each.
+/// Describes which fields of a protobuf message hold other messages. That is enough to count the fields of a request in
+/// its bytes, before the parser makes an object of each.
 /// </summary>
 internal sealed class MessageShape(MessageDescriptor type)
 {
-    // The parser refuses what is deeper.
+    // The parser refuses messages that are nested more deeply.
     private const int MaxDepth = 100;
 
-    // By number of the field; null: it holds no message.
+    // The shape of each field, by field number. It is null for a field that holds no message.
     private MessageShape?[] parts = [];
 
     public MessageDescriptor Type { get; } = type;
@@ -24,8 +24,8 @@ internal sealed class MessageShape(MessageDescriptor type)
     public static MessageShape Of(MessageDescriptor type) => Of(type, []);
 
     /// <summary>
-    /// The fields of a message and of all messages in it. It stops when there are more than <paramref name="most"/>,
-    /// and where the bytes are no message: the parser says what is wrong with them.
+    /// Counts the fields of a message and of all messages in it. It stops once there are more than
+    /// <paramref name="most"/>. It also stops at malformed bytes, and leaves that error to the parser.
     /// </summary>
     public int CountFields(in ReadOnlySequence<byte> message, int most)
     {
@@ -40,7 +40,7 @@ internal sealed class MessageShape(MessageDescriptor type)
             return shape;
         }
 
-        // Known before its fields are: a transaction may hold transactions.
+        // Register the shape before visiting its fields, because a transaction may hold transactions.
         known.Add(type.FullName, shape = new MessageShape(type));
         IList<FieldDescriptor> fields = type.Fields.InFieldNumberOrder();
         MessageShape?[] parts = new MessageShape?[fields.Count == 0 ? 0 : fields[^1].FieldNumber + 1];
@@ -84,7 +84,8 @@ internal sealed class MessageShape(MessageDescriptor type)
     }
 
     /// <summary>
-    /// How many bytes of the field follow. A varint is read here, and a group's begin and end are fields of their own.
+    /// Reads how many bytes of a field are left to skip. A varint is consumed here, and the start and the end of a
+    /// group count as fields of their own.
     /// </summary>
     private static bool TryReadLength(ref SequenceReader<byte> reader, int wireType, out ulong length)
     {

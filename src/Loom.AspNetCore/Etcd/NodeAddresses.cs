@@ -3,15 +3,15 @@ using Loom.Raft;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Where clients reach this member. Normally the configuration says it; a member that listens on port 0 (tests,
-/// embedding) learns its port only when it is bound, after the configuration was written, so it tells its own bound
-/// addresses instead.
+/// Knows the URLs at which clients reach each member. Normally the configuration has them. But a member that listens on
+/// port 0, as in tests or when embedded, learns its port only after the configuration was written. Such a member
+/// reports the addresses that it is bound to.
 /// </summary>
 internal sealed class NodeAddresses
 {
     private volatile IReadOnlyList<string> bound = [];
 
-    /// <summary>What this member's options advertise. It is set before the server listens.</summary>
+    /// <summary>The client URLs that this member's options advertise. They are set before the server listens.</summary>
     public IReadOnlyList<string> Advertised { get; set; } = [];
 
     public IReadOnlyList<string> Bound
@@ -21,8 +21,9 @@ internal sealed class NodeAddresses
     }
 
     /// <summary>
-    /// Where clients reach a member. The leader writes that down a moment after the member has come. A client that asks
-    /// before gets what the member said in its greeting: Go's client keeps only the endpoints that it is told.
+    /// Returns the client URLs of a member. The leader records them a moment after the member has started, so for a
+    /// connected member the URLs from its handshake are used. They must not be missing, because Go's client keeps only
+    /// the endpoints that it is told.
     /// </summary>
     public IReadOnlyList<string> Of(Member member, RaftNodeStatus raft) =>
         member.Id == raft.MemberId ? Client(Advertised.Count > 0 ? Advertised : member.ClientUrls)

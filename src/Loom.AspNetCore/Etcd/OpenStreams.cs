@@ -4,25 +4,26 @@ using Loom.AspNetCore.Etcd.Translation;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Calls that live until their client goes: watches, renewals of leases. When the node stops they end by themselves,
-/// and it waits until their last words are sent before it closes connections:
-/// a client that sees its connection end in the middle of a stream cannot tell a node that stops from a broken network.
+/// Tracks the calls that last until their client leaves, such as watches and lease renewals, and ends them cleanly when
+/// the node stops.
 /// </summary>
+/// <remarks>The node waits until their final status is sent before it closes connections. A client that sees its
+/// connection end in the middle of a stream cannot tell a node that stops from a broken network.</remarks>
 internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss leader)
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(5);
 
-    // From the end of a stream, which is when Kestrel reports it completed, until its trailers have left through
-    // Kestrel's own writing loop, which reports nothing.
+    // How long to wait after Kestrel has reported the last stream as completed. The trailers still have to leave
+    // through Kestrel's own writing loop, which reports nothing.
     private static readonly TimeSpan Trailers = TimeSpan.FromMilliseconds(30);
 
     private int count;
 
     /// <summary>
-    /// Runs a stream until it ends, its client goes, the node stops, or there is no leader and the client asked for
-    /// one; then it is told so.
+    /// Runs a stream until it ends or its client leaves. It also ends the stream, with an error for the client, when
+    /// the node stops, or when the leader is lost and the client requires one.
     /// </summary>
-    /// <exception cref="RpcException">Unavailable: the node stops, or knows no leader.</exception>
+    /// <exception cref="RpcException">Unavailable, if the node stops or knows no leader.</exception>
     public Task RunAsync(ServerCallContext context, Func<CancellationTokenSource, Task> stream) =>
         RunAsync(context, async ending =>
         {
@@ -30,7 +31,10 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
             return true;
         });
 
-    /// <summary>As above, for a call that waits long for its one response.</summary>
+    /// <summary>
+    /// Runs a call that may wait long for its one response, such as a lock. It ends the call as it ends a stream: when
+    /// the client leaves, the node stops, or a required leader is lost.
+    /// </summary>
     public async Task<T> RunAsync<T>(ServerCallContext context, Func<CancellationTokenSource, Task<T>> call)
     {
         Interlocked.Increment(ref count);
@@ -62,8 +66,8 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
     }
 
     /// <summary>
-    /// Ends all streams and waits until they have their responses, no longer than a limit. So a client that does not read its
-    /// connection cannot hold up the stop.
+    /// Ends all streams, and waits until their responses are sent. It waits at most for <paramref name="limit"/>, so
+    /// that a client that does not read its connection cannot hold up the stop.
     /// </summary>
     public async Task EndAsync(TimeSpan limit, CancellationToken cancellationToken)
     {

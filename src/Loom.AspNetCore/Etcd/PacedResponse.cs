@@ -5,25 +5,29 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// The body of a response, of which a large part goes to the server in pieces. For each piece the client has a time to
-/// take it; when that is over, the server resets the stream. Written at once, a large response would only wait, and
-/// nothing would tell a slow client from one that takes nothing.
+/// Wraps the body of a response, so that a client that stops reading cannot hold a large response in memory for ever.
 /// </summary>
 /// <remarks>
-/// One writer at a time, as with every pipe. gRPC completes a response from another thread when a deadline passes; that
-/// touches nothing of what is kept here.
+/// <para>If a large response were written at once it would only wait, and nothing would tell a slow client from one
+/// that reads nothing. So all beyond the first 256 KiB is kept back, and goes to the server in pieces. The client has a
+/// timeout for each piece, after which the server resets the stream.</para>
+/// <para>As with every pipe, there is one writer at a time. gRPC completes a response from another thread when a
+/// deadline passes, but that touches none of the state of this class.</para>
 /// </remarks>
 internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan timeout)
     : PipeWriter,
         IHttpResponseBodyFeature
 {
-    // What a response may write before the rest is kept back.
+    // The bytes that a response may write directly, before the rest is kept back.
     private const int DirectBytes = 256 * 1024;
 
-    // Below .NET's limit for large objects, so that a piece is collected soon.
+    // A piece is too small for the large object heap, so that it is collected soon.
     private const int PieceBytes = 64 * 1024;
 
-    /// <summary>No time is taken for less: most responses and events are smaller, and the server's own buffers hold them.</summary>
+    /// <summary>
+    /// The size up to which a flush has no timeout. Most responses and events are smaller, and the server's own buffers
+    /// hold them.
+    /// </summary>
     public const int SmallBytes = 16 * 1024;
 
     private readonly PipeWriter direct = body.Writer;
@@ -41,7 +45,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
 
     public override long UnflushedBytes => direct.UnflushedBytes + kept + used;
 
-    /// <summary>True: nothing is kept back, and the client needs no time for the rest.</summary>
+    /// <summary>True if nothing is kept back, and so little was written that the flush needs no timeout.</summary>
     public bool IsSmall => last is null && written <= SmallBytes;
 
     public override Memory<byte> GetMemory(int sizeHint = 0) =>
@@ -73,13 +77,17 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
         return direct.FlushAsync(cancellationToken);
     }
 
-    /// <summary>An event of the gateway: it is one chunk, so it goes as it is.</summary>
+    /// <summary>
+    /// Writes directly, without pieces. The gateway uses it for a message of a stream, which must stay one HTTP chunk.
+    /// </summary>
     public override ValueTask<FlushResult> WriteAsync(
         ReadOnlyMemory<byte> source,
         CancellationToken cancellationToken = default
     ) => direct.WriteAsync(source, cancellationToken);
 
-    /// <summary>When the call has ended: waits until the client has taken what is left, or its time is over.</summary>
+    /// <summary>
+    /// Sends what is left when the call has ended, and waits until the client has received it or a piece has timed out.
+    /// </summary>
     public async Task FinishAsync(CancellationToken aborted)
     {
         if (IsSmall)
@@ -111,7 +119,10 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
 
     public Task StartAsync(CancellationToken cancellationToken = default) => body.StartAsync(cancellationToken);
 
-    /// <summary>True: the next bytes are kept back, and there is room for them.</summary>
+    /// <summary>
+    /// Returns whether the next bytes are kept back instead of written directly. If so, it makes room for them in the
+    /// last piece.
+    /// </summary>
     private bool IsKept(int sizeHint)
     {
         if (last is null && written < DirectBytes)
@@ -151,8 +162,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
             {
                 kept -= piece.Length;
 
-                // A client that takes all at once would hold this thread of the pool until the end, and a machine with
-                // two cores has two of them. What waits for it goes first.
+                // Let other work go first. A client that reads fast would hold this pool thread until the end, and a
+                // machine with two cores has only two of them.
                 await Task.Yield();
                 direct.Write(piece.Span);
                 result = await FlushPieceAsync(cancellationToken);
@@ -162,8 +173,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
         }
         finally
         {
-            // Of a client that has gone. The server keeps what belongs to a stream for the next one, and would keep the
-            // rest of the response, too.
+            // Drop the pieces of a client that has gone. The server reuses a stream's objects for the next stream, and
+            // would keep the rest of the response alive with them.
             pieces.Clear();
             kept = 0;
         }
@@ -179,7 +190,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // The server has reset the stream for it, or closed the connection of HTTP/1.1: the reader is gone.
+            // On the timeout the server has reset the stream, or closed the HTTP/1.1 connection, so the reader is gone.
             return new FlushResult(isCanceled: false, isCompleted: true);
         }
     }

@@ -7,12 +7,14 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// One call of RangeStream: a range in key order, read and sent in chunks, all at the revision of the first. A chunk is a
-/// small response, so it takes nothing of the budget. Only a larger pair waits for memory, and goes alone.
+/// Serves one call of RangeStream. It reads and sends a range in key order, in chunks that are all at the revision of
+/// the first.
 /// </summary>
 /// <remarks>
-/// The store authorizes each chunk, the first one for the whole range. Nothing holds the revision: when compaction passes
-/// it, the next chunk fails, as in etcd.
+/// <para>A chunk is a small response, so it takes nothing from the budget. Only a key-value pair that is larger than a
+/// chunk waits for memory, and goes alone.</para>
+/// <para>The store authorizes each chunk, and the first one for the whole range. Nothing pins the revision, so the next
+/// chunk fails once compaction has passed it, as in etcd.</para>
 /// </remarks>
 internal sealed class RangeChunks(
     ILoomReplica store,
@@ -22,7 +24,7 @@ internal sealed class RangeChunks(
     ServerCallContext context
 )
 {
-    // Aims below the bound, so that pairs of mixed sizes are seldom read twice.
+    // The target size of a chunk. It is below the limit, so that pairs of mixed sizes seldom have to be read twice.
     private const int AimBytes = ResponseBudget.SmallBytes * 3 / 4;
 
     private RangeQuery rest = new(default(KeyRange));
@@ -31,15 +33,16 @@ internal sealed class RangeChunks(
     private long sent;
     private long pairsPerChunk = 16;
 
-    /// <param name="query">In key order, without filters.</param>
-    /// <param name="readFirst">Reads with the consistency that the client asked for.</param>
+    /// <summary>Reads the range and sends all its chunks.</summary>
+    /// <param name="query">The range, in key order and without filters.</param>
+    /// <param name="readFirst">Reads the first chunk, with the consistency that the client asked for.</param>
     public async Task SendAsync(RangeQuery query, Func<RangeQuery, ValueTask<RangeResult>> readFirst)
     {
         limit = query.Limit > 0 ? query.Limit : long.MaxValue;
         rest = query with { SkipsCount = true, MaxBytes = ResponseBudget.SmallBytes };
         while (await SendChunkAsync(current is null ? readFirst : ReadHereAsync))
         {
-            // A client that takes all at once would hold this thread of the pool until the end.
+            // Let other work go first. A client that reads fast would hold this pool thread until the end.
             await Task.Yield();
             context.CancellationToken.ThrowIfCancellationRequested();
         }
@@ -48,7 +51,9 @@ internal sealed class RangeChunks(
     private ValueTask<RangeResult> ReadHereAsync(RangeQuery query) =>
         store.RangeAsync(query, ReadConsistency.Local, CancellationToken.None);
 
-    /// <returns>False: that was the last one.</returns>
+    /// <summary>
+    /// Reads and sends the next chunk, with fewer pairs if it was too large. Returns false if it was the last chunk.
+    /// </summary>
     private async Task<bool> SendChunkAsync(Func<RangeQuery, ValueTask<RangeResult>> read)
     {
         while (true)
@@ -68,7 +73,7 @@ internal sealed class RangeChunks(
             {
                 pairsPerChunk = Math.Clamp(chunk.Limit * AimBytes / Math.Max(1, large.Bytes), 1, chunk.Limit / 2);
 
-                // The first read has waited for what the consistency promises.
+                // A local read is enough now, because the first read has waited for the requested consistency.
                 read = ReadHereAsync;
             }
         }
@@ -94,13 +99,17 @@ internal sealed class RangeChunks(
         return !isLast;
     }
 
-    /// <returns>False: the range ends there.</returns>
+    /// <summary>
+    /// Moves the start of the remaining range behind these pairs, and adapts the number of pairs per chunk to their
+    /// size. Returns false if the range ends there.
+    /// </summary>
     private bool MoveBehind(IReadOnlyList<KeyValue> pairs)
     {
         long bytes = pairs.Sum(pair => (long)ResponseBound.PairBytes + ResponseBound.BytesOf(pair));
         pairsPerChunk = Math.Clamp(pairs.Count * AimBytes / bytes, 1, 2 * pairs.Count);
 
-        // No key begins with one of the greatest length, and the store refuses a longer start.
+        // The next key is usually the last one with a zero byte added. For a key of the max length the store would
+        // refuse that start, and no other key starts with such a key, so skip its whole prefix.
         ReadOnlyMemory<byte> last = pairs[^1].Key;
         ReadOnlyMemory<byte> next =
             last.Length < OperationLimits.MaxKeyBytes ? (byte[])[.. last.Span, 0] : KeyRange.Prefix(last).End;
@@ -110,7 +119,8 @@ internal sealed class RangeChunks(
             Revision = rest.Revision.Number > 0 ? rest.Revision : current!.Value,
         };
 
-        // A single zero means that no key can follow, or as the end that the range is open.
+        // A single zero byte means, as the next start, that no key can follow. As the end, it means that the range is
+        // open.
         return next.Span is not [0]
             && (rest.Range.End.Span is [0] || next.Span.SequenceCompareTo(rest.Range.End.Span) < 0);
     }

@@ -5,18 +5,26 @@ using Microsoft.Extensions.Primitives;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// How fresh a Range or a read-only Txn must be. etcd's request says only "serializable" or not, so Loom's other choices
-/// are metadata. A server that does not know them ignores them, and a request that is not serializable stays safe.
+/// Reads from a call's metadata how fresh a Range or a read-only Txn must be. etcd's request says only "serializable"
+/// or not, so Loom's other choices are headers. A server that does not know them ignores them, and a request that is
+/// not serializable is then still safe.
 /// </summary>
 internal static class ReadMetadata
 {
-    /// <summary>A duration: the read may be that old (R2). It decides alone, also for a serializable request.</summary>
+    /// <summary>
+    /// The header with a duration, which is the max age of the data that the read may return (rule R2). It overrides
+    /// the request's own "serializable".
+    /// </summary>
     public const string MaxAge = "loom-max-age";
 
-    /// <summary>"keys": a read by lease waits only for writes to its own keys (G7). "store", the default: for all (R3).</summary>
+    /// <summary>
+    /// The header that says which writes a read under a read lease waits for. With "keys" it waits only for writes to
+    /// its own keys (rule G7). With "store", the default, it waits for all (rule R3).
+    /// </summary>
     public const string Scope = "loom-read-scope";
 
-    /// <exception cref="LoomException">A value is wrong, or is given twice.</exception>
+    /// <summary>Returns the consistency that the headers and the request ask for.</summary>
+    /// <exception cref="LoomException">A header has a wrong value, or is given twice.</exception>
     public static ReadConsistency Consistency(IHeaderDictionary headers, bool isSerializable)
     {
         ReadConsistency linearizable = Text(headers, Scope) switch

@@ -4,9 +4,9 @@ using Loom.Raft.Platform;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Tells the operator of logins with a wrong name or password. The log gets a line at most every ten seconds, with how
-/// many there were since the last one. A client that guesses passwords must not fill a disk, and what it sends is not
-/// written as it is.
+/// Logs logins with a wrong name or password. It writes at most one line every ten seconds, with the number of such
+/// logins since the last line, so that a client that guesses passwords cannot fill a disk. The name that the client has
+/// sent is sanitized first.
 /// </summary>
 internal sealed class RefusedLogins(ILogger<RefusedLogins> log)
 {
@@ -30,7 +30,10 @@ internal sealed class RefusedLogins(ILogger<RefusedLogins> log)
         }
     }
 
-    /// <summary>No line break or colour of a terminal gets into the log.</summary>
+    /// <summary>
+    /// Returns a user's name shortened, quoted and with unusual characters replaced, so that no line break or terminal
+    /// escape sequence gets into the log.
+    /// </summary>
     internal static string Plain(string user)
     {
         string shown = user.Length <= LongestName ? user : user[..LongestName] + "...";

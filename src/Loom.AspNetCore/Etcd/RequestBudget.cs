@@ -3,37 +3,48 @@ using Loom.Store.Model;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// What requests may cost in memory, one of them and all that are being read. A caller needs no password to send a
-/// request, and two bytes of it can become an object of a hundred. gRPC, the JSON gateway and the dashboard share the room.
+/// Limits the memory that requests may cost: each one alone, and all that are being read together. The limit is needed
+/// because a caller can send a request without a password, and two bytes of it can become an object of a hundred. gRPC,
+/// the JSON gateway and the dashboard share one budget.
 /// </summary>
-/// <param name="maxJsonBytes">Bytes of one request's text as JSON. gRPC has a limit of its own for a message.</param>
-/// <param name="maxParts">Parts of one request: fields of protobuf, or values of JSON.</param>
-/// <param name="budget">For all requests that are being read.</param>
-/// <param name="connection">Whose requests these are.</param>
+/// <param name="maxJsonBytes">The max size of one request as JSON text. gRPC has its own limit for a message.</param>
+/// <param name="maxParts">The max number of parts in one request. A part is a protobuf field or a JSON value.</param>
+/// <param name="budget">The memory for all requests that are being read.</param>
+/// <param name="connection">The id of the connection whose share these requests count towards.</param>
 internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget budget, string connection = "")
 {
-    /// <summary>A message of so many bytes is small, whatever is in it: a part has at least two.</summary>
+    /// <summary>
+    /// The size up to which a message needs nothing from the budget, whatever is in it, because each part takes at
+    /// least two bytes.
+    /// </summary>
     public const int SmallBytes = MemoryBudget.FreeBytes / (1 + (BytesPerPart / 2));
 
     /// <summary>
-    /// What a part takes beside its text: the parser's rows, and the object or the entry that it becomes.
+    /// The estimated memory of a part beside its text: the parser's rows, and the object or the entry that it becomes.
     /// </summary>
     private const int BytesPerPart = 128;
 
-    /// <summary>A message takes more room as JSON: base64, and the names of its fields.</summary>
+    /// <summary>
+    /// The factor by which a message may be larger as JSON, because of base64 and the names of its fields.
+    /// </summary>
     private const int JsonGrowth = 4;
 
     /// <summary>
-    /// Far more than an honest request has beside its operations: a condition and two puts in a transaction are 25
-    /// values.
+    /// The parts that any request may have beside those of its operations. It is far more than a normal request needs:
+    /// a transaction with a condition and two puts has 25 values.
     /// </summary>
     private const int PlainParts = 65_536;
     private const int PartsPerOperation = 32;
 
-    /// <summary>A put with its lease and its indexed values has six fields, and a condition has five.</summary>
+    /// <summary>
+    /// The parts allowed for each operation of Loom.Client. A put with its lease and its indexed values has six fields,
+    /// and a condition has five.
+    /// </summary>
     private const int PartsPerLoomOperation = 8;
 
-    /// <summary>Of the process's memory, and so many of the largest requests in any case.</summary>
+    /// <summary>
+    /// The budget is a sixteenth of the process's memory, but always has room for four of the largest requests.
+    /// </summary>
     private const int PartOfMemory = 16;
     private const int LargestAtATime = 4;
 
@@ -52,12 +63,12 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
         );
     }
 
-    /// <summary>The same room, with other limits for one request.</summary>
+    /// <summary>Returns a view of the same budget with other limits for one request.</summary>
     public RequestBudget With(int jsonBytes, int parts) => new(jsonBytes, parts, budget);
 
     /// <summary>
-    /// The same room for Loom.Client, whose transactions are not bound by etcd's limit of operations. A server with little
-    /// memory allows only as many parts as one connection has room for.
+    /// Returns a view of the same budget for Loom.Client, whose transactions are not bound by etcd's limit on
+    /// operations. A server with little memory allows only as many parts as one connection has room for.
     /// </summary>
     public RequestBudget ForLoomClient()
     {
@@ -66,10 +77,15 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
         return With(maxJsonBytes, (int)Math.Max(maxParts, Math.Min(fitting, wanted)));
     }
 
-    /// <summary>The same room for one call, which counts towards the share of its connection.</summary>
+    /// <summary>
+    /// Returns a view of the same budget for one call, whose memory counts towards the share of its connection.
+    /// </summary>
     public RequestBudget Of(HttpContext call) => new(maxJsonBytes, maxParts, budget, call.Connection.Id ?? "");
 
-    /// <summary>Makes what a request holds fit its cost as it grows. False: there is no room.</summary>
+    /// <summary>
+    /// Raises the bytes that a request holds until they cover its size and its parts so far. Returns false if the
+    /// budget has no room.
+    /// </summary>
     public bool TryGrow(ref long held, long bytes, int parts) =>
         budget.TryGrow(connection, ref held, Cost(bytes, parts));
 

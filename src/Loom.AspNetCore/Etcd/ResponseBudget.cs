@@ -5,18 +5,23 @@ using Loom.AspNetCore.Etcd.Translation;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>How often a response is in memory while it leaves, where that is not the usual.</summary>
+/// <summary>
+/// A feature of a request that says how many copies of its response are in memory while it is sent, if that is not the
+/// usual two.
+/// </summary>
 internal sealed record ResponseCopies(int Number);
 
 /// <summary>
-/// The memory for responses that are read or on their way to a client. Small responses take nothing of it and never wait. A
-/// larger one waits for its turn, and is refused when that takes too long. It gives its part back when the client has
-/// the response, or has gone. A quarter of the memory is for responses of a few values, so they never wait for long ranges.
+/// Limits the memory of responses that are being read from the store or sent to a client, because a few large ones
+/// could take more memory than the machine has.
 /// </summary>
-/// <param name="bytes">For all large responses together.</param>
-/// <param name="timeout">How long one waits for its turn.</param>
-/// <param name="collect">Lets the garbage collector return what responses held that have left. Null: a collection in the
-/// background.</param>
+/// <remarks>Small responses take nothing from the budget and never wait. A larger one waits for its turn, and is
+/// refused when that takes too long. It releases its memory when the client has the response, or has gone. A quarter of
+/// the memory is reserved for responses of a few values, so that they never wait for long ranges.</remarks>
+/// <param name="bytes">The memory for all large responses together.</param>
+/// <param name="timeout">How long a response waits for its turn.</param>
+/// <param name="collect">Asks the garbage collector to free the memory of responses that were sent. If it is null, a
+/// background collection is started.</param>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -24,25 +29,30 @@ internal sealed record ResponseCopies(int Number);
 )]
 internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? collect = null)
 {
-    /// <summary>A response that holds no more than this is small.</summary>
+    /// <summary>The size up to which a response counts as small, and takes nothing from the budget.</summary>
     public const int SmallBytes = 64 << 10;
 
     /// <summary>
-    /// A range of up to so many bytes is read first, and asks for its memory afterwards (<see cref="TryHold"/>). Only as
-    /// many are read at a time as the pool has threads.
+    /// The size up to which a range is read first, and asks for its memory afterwards (<see cref="TryHold"/>). That is
+    /// safe, because only as many are read at a time as the thread pool has threads.
     /// </summary>
     public const int PageBytes = 256 << 10;
 
-    /// <summary>From this size on a read has a thread of its own, because all calls share the pool's threads.</summary>
+    /// <summary>
+    /// The size from which a read runs on a thread of its own, so that it does not hold a pool thread that all calls
+    /// share.
+    /// </summary>
     private const int LongReadBytes = 1 << 20;
 
-    /// <summary>A response is there twice while it leaves: as pairs, and as bytes for the connection.</summary>
+    /// <summary>
+    /// A response is in memory twice while it is sent: as key-value pairs, and as bytes for the connection.
+    /// </summary>
     private const int Copies = 2;
 
     /// <summary>
-    /// The collector has no reason of its own to hurry: it lets as much garbage come together as lived when it last
-    /// looked, and that may have been the largest response. So it is asked whenever responses have left that held half of
-    /// the room. To serve those takes seconds of a core, and to collect them a tenth of that.
+    /// The bytes of sent responses, half of the budget, after which a garbage collection is requested. By itself the
+    /// collector lets as much garbage pile up as was alive at its last run, which may have included the largest
+    /// response. Serving that many bytes takes seconds of a core, and collecting them a tenth of that.
     /// </summary>
     private readonly long mostGarbage = bytes / 2;
 
@@ -50,17 +60,19 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     private readonly Lock gate = new();
     private readonly ResponseMemory values = new(bytes / 4, share: bytes / 8);
 
-    // Two shares do not fit, so at most one response at a time is larger than what it is counted as.
+    // Two shares do not fit into this memory, so at most one response at a time is larger than it is counted as.
     private readonly ResponseMemory ranges = new(bytes - (bytes / 4), share: bytes / 2);
     private long garbage;
 
     public long Taken => values.Taken + ranges.Taken;
 
-    /// <summary>Reads a response that is not small.</summary>
-    /// <param name="context">Its call.</param>
-    /// <param name="needed">What it holds in memory, about.</param>
-    /// <param name="read">Reads it, if it holds no more than so many bytes: what is written meanwhile may make it
-    /// larger.</param>
+    /// <summary>
+    /// Waits for memory, and then reads a large response. The memory is held until the response was sent.
+    /// </summary>
+    /// <param name="context">The call that the response is for.</param>
+    /// <param name="needed">The estimated size of the response in bytes.</param>
+    /// <param name="read">Reads the response, unless it is larger than the given number of bytes. Writes may have made
+    /// it larger meanwhile, and it is then tried again with more memory.</param>
     public Task<T> ReadAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> read) =>
         HoldAsync(
             context,
@@ -70,17 +82,23 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         );
 
     /// <summary>
-    /// The same of a write with such a response. It waits for other members, for seconds where there is no quorum, so it
-    /// takes no reader's turn.
+    /// Waits for memory, and then runs a write that has a large response. Unlike <see cref="ReadAsync{T}"/> it takes no
+    /// reader's turn, because it waits for other members, for seconds if there is no quorum.
     /// </summary>
     public Task<T> WriteAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> write) =>
         HoldAsync(context, needed, bytes => write(bytes).AsTask(), untilCallEnds: true);
 
-    /// <summary>For one message of a stream. <paramref name="send"/> reads and sends it, and the memory is free afterwards.</summary>
+    /// <summary>
+    /// Holds memory for one message of a stream while <paramref name="send"/> reads and sends it, and releases the
+    /// memory afterwards.
+    /// </summary>
     public Task<T> HoldWhileAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> send) =>
         HoldAsync(context, needed, send, untilCallEnds: false);
 
-    /// <summary>For a response that is in memory already, and so must not wait. False: there is no room now.</summary>
+    /// <summary>
+    /// Takes memory for a response that was read already, and so must not wait. The memory is held until the response
+    /// was sent. Returns false if the budget has no room now.
+    /// </summary>
     public bool TryHold(HttpResponse response, long needed)
     {
         if (needed <= SmallBytes)
@@ -96,14 +114,17 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             return false;
         }
 
-        // A page seldom outlives a collection of the youngest objects.
+        // A page does not count towards the next forced collection, because it seldom survives generation 0.
         HoldUntilSent(response, lease, needed <= PageBytes ? 0 : held);
         return true;
     }
 
     private static int CopiesOf(HttpContext call) => call.Features.Get<ResponseCopies>()?.Number ?? Copies;
 
-    /// <summary>By default the largest value is among the responses that take no more than a 64th.</summary>
+    /// <summary>
+    /// Asks the reserve for memory if the response needs at most a 64th of the budget, and else the rest. With the
+    /// default limits, a response of the largest value still uses the reserve.
+    /// </summary>
     private ResponseMemory.Lease? Request(HttpContext call, long needed) =>
         (needed <= bytes / 64 ? values : ranges).Request(call.Connection.Id ?? "", needed);
 

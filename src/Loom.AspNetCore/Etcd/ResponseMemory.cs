@@ -1,12 +1,13 @@
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Memory that responses share while they are read and sent. No connection holds more than its share of it. A response
-/// that is larger than a share counts as one share. Responses wait first come, first served, but one that waits for its
-/// own connection holds up no other.
+/// A pool of memory that responses share while they are read and sent, with a queue of those that wait for it.
 /// </summary>
-/// <param name="bytes">For all responses together.</param>
-/// <param name="share">For those of one connection; less than <paramref name="bytes"/>.</param>
+/// <remarks>No connection holds more than its share, and a response that is larger than a share counts as one share.
+/// Responses are served first come, first served, but one that waits only for its own connection's share holds up no
+/// other.</remarks>
+/// <param name="bytes">The memory for all responses together.</param>
+/// <param name="share">The limit for the responses of one connection. It is less than <paramref name="bytes"/>.</param>
 internal sealed class ResponseMemory(long bytes, long share)
 {
     private const int MostWaiting = 4096;
@@ -18,9 +19,9 @@ internal sealed class ResponseMemory(long bytes, long share)
     public long Taken => taken.Total;
 
     /// <summary>
-    /// Asks for memory, which is granted at once or later. The caller disposes of the lease in both cases.
-    /// Null: too many responses wait already.
+    /// Asks for memory, which is granted at once or later. The caller must dispose of the lease in both cases.
     /// </summary>
+    /// <returns>The lease, or null if too many responses are waiting already.</returns>
     public Lease? Request(string connection, long needed)
     {
         lock (gate)
@@ -72,7 +73,9 @@ internal sealed class ResponseMemory(long bytes, long share)
         }
     }
 
-    /// <summary>What one response holds, or waits for.</summary>
+    /// <summary>
+    /// The memory that one response holds or waits for. Disposing of it releases the memory, or leaves the queue.
+    /// </summary>
     internal sealed class Lease(ResponseMemory budget, string connection, long bytes) : IDisposable
     {
         private int isReleased;

@@ -3,11 +3,11 @@ using Google.Protobuf;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Calls under way on this node that wait with one claim. They have one name and one lease of the client's, as when it
-/// asks again after a response was lost.
-/// The last of them takes the claim back, if none of them has won and one of them put it there. A call that gives up
-/// alone must not take what another one waits for, or has.
+/// Tracks the lock and election calls on this node that wait with the same claim, so that one that gives up does not
+/// remove the claim that another one waits with, or has won.
 /// </summary>
+/// <remarks>Calls share a claim if they have the same name and the same lease, as when a client asks again after a
+/// response was lost. The last of them removes the claim, if one of them has created it and none has won.</remarks>
 internal sealed class SharedClaims
 {
     // One entry per claim with calls under way, which are bounded as calls are.
@@ -26,7 +26,7 @@ internal sealed class SharedClaims
         }
     }
 
-    /// <summary>One of the calls has put the claim there.</summary>
+    /// <summary>Records that one of the calls has created the claim in the store.</summary>
     public void Entered(ByteString key)
     {
         lock (claims)
@@ -35,7 +35,9 @@ internal sealed class SharedClaims
         }
     }
 
-    /// <summary>A call ends. True: the claim is to be taken back.</summary>
+    /// <summary>
+    /// Records the end of a call, and returns whether that call must now remove the claim from the store.
+    /// </summary>
     public bool Leave(ByteString key, bool won)
     {
         lock (claims)

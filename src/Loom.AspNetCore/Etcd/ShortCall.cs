@@ -2,12 +2,17 @@ using Grpc.Core;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>What the interceptor and the service see of a call of <see cref="ShortCalls"/>. They read the rest from HTTP.</summary>
+/// <summary>
+/// The minimal call context that <see cref="ShortCalls"/> gives to the interceptor and the service. They read all else
+/// from the HTTP context.
+/// </summary>
 internal sealed class ShortCall(HttpContext http) : ServerCallContext
 {
     protected override string MethodCore { get; } = http.Request.Path.Value!;
 
-    /// <summary>Where <c>GetHttpContext</c> looks, as its documentation says.</summary>
+    /// <summary>
+    /// Holds the HTTP context under the key where <c>GetHttpContext</c> looks for it, according to its documentation.
+    /// </summary>
     protected override IDictionary<object, object> UserStateCore { get; } =
         new Dictionary<object, object>(1) { ["__HttpContext"] = http };
 

@@ -11,18 +11,17 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Serves the usual Range, Put and Txn without routing and gRPC's generic layers (decision 0018). Usual means: a leader
-/// is known, and the request is one small message that has arrived whole. Every other request passes untouched.
+/// A fast path that serves the usual Range, Put and Txn without routing and gRPC's generic layers, to save CPU
+/// (decision 0018). A call is usual if a leader is known, and the request is one small message that has arrived whole.
+/// Every other request passes untouched.
 /// </summary>
-/// <remarks>
-/// The interceptor and the service are the same on both ways. Only the client watches the deadline here. The store
-/// bounds each wait by itself.
-/// </remarks>
+/// <remarks>The interceptor and the service are the same on both paths. On the fast path only the client watches the
+/// deadline, which is enough because the store bounds each wait by itself.</remarks>
 internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource headers, EtcdLimits limits)
 {
     private const string ContentType = "application/grpc";
 
-    // A frame of HTTP/2. Such a request is parsed at once, so it needs no room of the RequestBudget.
+    // The size of one HTTP/2 frame. Such a request is parsed at once, so it needs nothing from the RequestBudget.
     private const int FrameBytes = 16 << 10;
 
     private readonly UnaryServerMethod<Wire.RangeRequest, Wire.RangeResponse> range = kv.Range;
@@ -51,7 +50,10 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
             _ => next(context),
         };
 
-    /// <summary>Null: it is not the usual, and nothing of it was consumed.</summary>
+    /// <summary>
+    /// Consumes and parses the request if it can take the fast path. Otherwise it returns null, and has consumed
+    /// nothing.
+    /// </summary>
     private T? Take<T>(HttpContext context, MessageParser<T> parser)
         where T : class, IMessage<T>
     {
@@ -134,7 +136,10 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
         context.Features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers.GrpcStatus = "0";
     }
 
-    /// <summary>gRPC's percent-encoding leaves printable ASCII as it is, so proxies and logs show plain text.</summary>
+    /// <summary>
+    /// Percent-encodes the text of a status as gRPC does. Printable ASCII stays as it is, so proxies and logs show
+    /// plain text.
+    /// </summary>
     internal static string Escape(string text) =>
         string.Concat(
             Encoding
@@ -142,7 +147,9 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
                 .Select(one => one is < 32 or > 126 or (byte)'%' ? $"%{one:X2}" : $"{(char)one}")
         );
 
-    /// <summary>A response without a message has its trailers among the headers.</summary>
+    /// <summary>
+    /// Writes an error into the headers, which is where a gRPC response without a message has its trailers.
+    /// </summary>
     private static void Refuse(IHeaderDictionary trailers, RpcException refusal)
     {
         trailers.GrpcStatus = ((int)refusal.StatusCode).ToString(CultureInfo.InvariantCulture);

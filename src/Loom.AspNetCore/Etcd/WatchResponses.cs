@@ -5,29 +5,26 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// The responses of one stream of watches on their way out. Events are written one response after another into the
-/// connection's buffer, and leave together: when no more is ready, or
-/// <see cref="MaxUnflushed"/> bytes wait. So a burst for many watches is a few packets and not thousands.
+/// Writes the responses of one watch stream, and flushes them in batches, so that a burst for many watches is a few
+/// packets and not thousands. Events are flushed when no more are ready, or when <see cref="MaxUnflushed"/> bytes wait.
 /// </summary>
-/// <remarks>
-/// Events are framed here. gRPC's writer prepares each message for a cancellation, a compression and a flush of its
-/// own, and for an event of a few bytes that costs more than the rest of its way.
-/// One caller at a time.
-/// </remarks>
-/// <param name="responses">gRPC's writer: begins the response, and flushes each response.</param>
-/// <param name="body">Where it writes to.</param>
+/// <remarks>Events bypass gRPC's writer and are framed here. That writer prepares each message for a cancellation, a
+/// compression and a flush of its own, which for an event of a few bytes costs more than all the rest. Only one caller
+/// may use this class at a time.</remarks>
+/// <param name="responses">gRPC's writer, which starts the HTTP response, and flushes after each message.</param>
+/// <param name="body">The body to which that writer writes.</param>
 internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> responses, PipeWriter body)
 {
     private const long MaxUnflushed = 32 * 1024;
 
     private long unflushed;
 
-    /// <summary>Something waits for a flush.</summary>
+    /// <summary>True if responses were written that have not been flushed yet.</summary>
     public bool HasUnflushed => unflushed > 0;
 
     /// <summary>
-    /// Writes, and lets everything go that was written before. The first response of a stream goes this way: it begins
-    /// the response.
+    /// Writes a response, and flushes it with all that was written before. The first response of a stream must use this
+    /// method, because it starts the HTTP response.
     /// </summary>
     public Task WriteAsync(Wire.WatchResponse response, CancellationToken cancellationToken)
     {
@@ -35,7 +32,7 @@ internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> res
         return responses.WriteAsync(response, cancellationToken);
     }
 
-    /// <summary>Writes a response that may wait for more.</summary>
+    /// <summary>Writes a response without flushing it, unless the unflushed bytes have reached their limit.</summary>
     public Task AddAsync(Wire.WatchResponse response, CancellationToken cancellationToken)
     {
         int bytes = response.CalculateSize();

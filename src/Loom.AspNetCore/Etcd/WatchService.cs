@@ -3,7 +3,10 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>etcd's Watch: a call is one stream of watches, until its client goes or the node stops.</summary>
+/// <summary>
+/// Serves etcd's Watch service. Each call is one stream with any number of watches, and lasts until its client leaves
+/// or the node stops.
+/// </summary>
 internal sealed class WatchService(
     ILoomReplica store,
     Callers callers,
@@ -32,8 +35,8 @@ internal sealed class WatchService(
         });
 
     /// <summary>
-    /// A token that another member gave just now is known here before the first watch is checked. One that is wrong is
-    /// told each watch, as in etcd, and does not end the stream.
+    /// Waits until this member knows the caller's token, which another member may have issued just now, before the
+    /// first watch is checked. An invalid token does not end the stream. As in etcd, each watch is refused instead.
     /// </summary>
     private static async Task SettleAsync(ILoomReplica caller, CancellationToken cancellationToken)
     {

@@ -4,12 +4,13 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 
-/// <summary>
-/// One stream of watches: a loop that reads requests and one that writes events. They take turns at writing, and what a
-/// request changes happens within its turn: so <c>created</c> comes before the first event of a watch, and nothing
-/// comes after <c>canceled</c>. Nothing is queued here: a client that does not read holds up its own requests and its
-/// own events, which then wait in the store's bounded buffers, or in its history.
-/// </summary>
+/// <summary>Runs one stream of etcd's watches, with one loop that reads requests and one that writes events.</summary>
+/// <remarks>
+/// <para>The loops take turns at writing, and a request makes its change within its turn. So <c>created</c> comes
+/// before the first event of a watch, and nothing comes after <c>canceled</c>.</para>
+/// <para>Nothing is queued here. A client that does not read holds up only its own requests and events, which then wait
+/// in the store's bounded buffers, or in its history.</para>
+/// </remarks>
 internal sealed class WatchSession(
     ILoomReplica store,
     LoomWatchStream watches,
@@ -20,11 +21,11 @@ internal sealed class WatchSession(
 {
     private const long NoWatch = -1;
 
-    // Ids of canceled watches that are remembered; more are forgotten, and then they are free again.
+    // The max number of ids of canceled watches that are remembered. Further ids are free again at once.
     private const int MaxCanceled = 65_536;
 
-    // A write that is cancelled resets the stream, and its client would not hear why it ends. So the last one may take
-    // this much longer than the stream. A node that stops waits a little longer than that.
+    // How long the last write may go on after the stream has ended. Cancelling a write resets the stream, and the
+    // client would then not learn why it ends. A node that stops waits a little longer than this.
     private static readonly TimeSpan LastWords = TimeSpan.FromMilliseconds(200);
 
     private readonly SemaphoreSlim turn = new(1, 1);
@@ -32,11 +33,12 @@ internal sealed class WatchSession(
     private readonly HashSet<long> canceled = [];
     private long nextId;
 
-    /// <summary>After it has run.</summary>
+    /// <summary>Releases the session's semaphore. Call it only after <see cref="RunAsync"/> has ended.</summary>
     public void Dispose() => turn.Dispose();
 
     /// <summary>
-    /// Runs until <paramref name="ending"/>; a client that has no more requests still gets its events.
+    /// Runs both loops until <paramref name="ending"/> is cancelled. A client that has sent its last request still gets
+    /// its events.
     /// </summary>
     public async Task RunAsync(IAsyncStreamReader<Wire.WatchRequest> requests, CancellationTokenSource ending)
     {
@@ -114,7 +116,7 @@ internal sealed class WatchSession(
         }
         catch (IOException)
         {
-            // The connection broke: the call's token ends the rest.
+            // The connection has broken. The call's token ends the other loop.
         }
     }
 
@@ -141,7 +143,7 @@ internal sealed class WatchSession(
                 watches.RequestProgress();
                 return Task.CompletedTask;
             default:
-                // A cancellation of a watch that is not there, and what only newer clients know: etcd says nothing.
+                // Like etcd, ignore the cancellation of an unknown watch, and requests that only newer clients know.
                 return Task.CompletedTask;
         }
     }
@@ -150,7 +152,7 @@ internal sealed class WatchSession(
     {
         try
         {
-            // Before anything else is said of the request, and before it takes an id.
+            // Check the permission first, before any other fault is reported and before the watch takes an id.
             watches.RequirePermission(WatchTranslation.Query(request).Range);
         }
         catch (LoomException exception) when (EtcdError.DenialOf(exception) is { } reason)
@@ -211,7 +213,8 @@ internal sealed class WatchSession(
     }
 
     /// <summary>
-    /// The id of a watch that compaction canceled is taken until its client cancels it, too: so it is in etcd.
+    /// Returns whether a watch id is in use. As in etcd, the id of a watch that compaction has canceled stays in use
+    /// until its client cancels it too.
     /// </summary>
     private bool IsTaken(long id) => watches.Contains(id) || canceled.Contains(id);
 
@@ -271,7 +274,8 @@ internal sealed class WatchSession(
 
         if (message.End is { } end)
         {
-            // The member is not what it should be: the client opens its watches again, at another one.
+            // This member can no longer serve the watch. End the stream, so that the client opens its watches at
+            // another one.
             throw end;
         }
 
@@ -282,7 +286,7 @@ internal sealed class WatchSession(
             return;
         }
 
-        // As etcd: a response for each revision. There are clients that look at the first event only.
+        // Like etcd, send one response for each revision, because some clients look only at the first event.
         for (int next = 0, following; next < batch.Events.Count; next = following)
         {
             following = WatchTranslation.EndOfRevision(batch.Events, next);

@@ -3,8 +3,8 @@ using Loom.Platform;
 namespace Loom.AspNetCore.Health;
 
 /// <summary>
-/// /lb/read, /lb/write, /lb/leader: 200 or 503, with one line of reason. For HAProxy's httpchk and its like; GET and
-/// HEAD.
+/// Maps /lb/read, /lb/write and /lb/leader for the health checks of load balancers, such as HAProxy's httpchk. Each
+/// takes GET and HEAD, and returns 200 or 503 with the reason in one line.
 /// </summary>
 internal static class BalancerEndpoints
 {

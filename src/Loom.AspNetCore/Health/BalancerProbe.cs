@@ -5,28 +5,34 @@ using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Health;
 
-/// <summary>What a load balancer was told: whether to send traffic here, and one line of reason.</summary>
+/// <summary>
+/// The answer to a load balancer: whether to send traffic to this member, and the reason in one line.
+/// </summary>
 internal readonly record struct BalancerResponse(bool IsWell, string Reason);
 
 /// <summary>
-/// What load balancers ask: may reads go here, writes, or what only the leader should do. Each response stands on a
-/// confirmation by the quorum (a read barrier, R1): no entry is written, and all that wait at a moment share one round.
-/// A request costs at most <see cref="Timeout"/>.
+/// Tells a load balancer whether this member should get reads, writes, or traffic that is meant for the leader.
 /// </summary>
+/// <remarks>Each positive answer rests on a confirmation by the quorum, which is a read barrier (rule R1). That writes
+/// no log entry, and all probes that wait at the same time share one round. A probe takes at most
+/// <see cref="Timeout"/>.</remarks>
 internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
 {
-    /// <summary>Balancers ask every second or two, and take silence for death.</summary>
+    /// <summary>
+    /// How long a probe waits for the quorum. It is short, because balancers ask every second or two, and treat a
+    /// member that does not answer as dead.
+    /// </summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private static readonly BalancerResponse Stopping = new(false, "stopping");
 
-    // The clock that counts suspension (T1), in ns, at the begin of the last barrier that was confirmed: everything
-    // that was acknowledged until then can be read here. 0: there was none yet.
+    // When the last confirmed read barrier started, or 0 if there was none. Every write that was acknowledged until
+    // then can be read here. It is in nanoseconds of the clock that also runs during a suspension (rule T1).
     private long currentAt;
 
     /// <summary>
-    /// Local reads here are no older than <paramref name="bound"/>. It asks the quorum only when the last confirmation
-    /// is older than half of that.
+    /// Answers whether local reads here are no older than <paramref name="bound"/>. It asks the quorum only when the
+    /// last confirmation is older than half of that.
     /// </summary>
     public async ValueTask<BalancerResponse> ReadsAsync(TimeSpan bound, CancellationToken cancellationToken)
     {
@@ -53,8 +59,8 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     }
 
     /// <summary>
-    /// A write would go through: there is a leader with a quorum, which this member reaches, and nothing refuses puts.
-    /// Any member takes writes, standbys too.
+    /// Answers whether a write would succeed here: this member reaches a leader that has a quorum, and no alarm refuses
+    /// puts. Any member takes writes, even a standby.
     /// </summary>
     public async ValueTask<BalancerResponse> WritesAsync(CancellationToken cancellationToken)
     {
@@ -74,8 +80,8 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     }
 
     /// <summary>
-    /// This member leads, confirmed by its quorum: for what should run beside the leader, and for traffic that should
-    /// not be forwarded.
+    /// Answers whether this member is the leader, as confirmed by its quorum. That serves programs that should run
+    /// beside the leader, and traffic that should not be forwarded.
     /// </summary>
     public async ValueTask<BalancerResponse> LeadsAsync(CancellationToken cancellationToken)
     {
@@ -89,7 +95,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
             return new(false, $"{Leader()} leads");
         }
 
-        // Asked again behind the confirmation: it may have been another's.
+        // Check again after the confirmation, because another member may have given it as the new leader.
         string? reason = await ConfirmAsync(cancellationToken);
         return reason is not null ? new(false, reason)
             : Leads() ? new(true, "leads")
@@ -125,7 +131,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
         string? reason = await health.LinearizableReadAsync(Timeout, cancellationToken);
         if (reason is null)
         {
-            // The clock never goes back, and whichever of two responses is written last is true.
+            // A race between two probes is harmless. The clock never goes back, so either time is true.
             Volatile.Write(ref currentAt, Math.Max(1, began));
         }
 

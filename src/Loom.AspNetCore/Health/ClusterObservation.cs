@@ -2,31 +2,36 @@ using Loom.Raft;
 
 namespace Loom.AspNetCore.Health;
 
-/// <summary>What is known of one member.</summary>
+/// <summary>The condition of one member, as far as the viewing member knows it.</summary>
 internal enum MemberCondition
 {
-    /// <summary>It is heard, and has applied what was committed a moment ago.</summary>
+    /// <summary>The member is heard, and has applied what was committed a moment ago.</summary>
     Up,
 
     Behind,
 
-    /// <summary>It is connected, and sends no figures.</summary>
+    /// <summary>The member is connected, but sends no report.</summary>
     Silent,
 
-    /// <summary>It runs, and lacks a connection that it needs.</summary>
+    /// <summary>The member runs, but lacks a connection that it needs.</summary>
     CutOff,
 
-    /// <summary>It has failed, waits for disk space, has lost values, or its writes are stuck.</summary>
+    /// <summary>The member has failed, waits for disk space, has lost values, or its writes are stuck.</summary>
     Trouble,
 
-    /// <summary>No member that responds hears it. Without a quorum this says nothing about the member itself.</summary>
+    /// <summary>
+    /// No member that responds hears this one. Without a quorum, that says nothing about the member itself.
+    /// </summary>
     Unheard,
 
-    /// <summary>The viewer is an observer, which asks no member.</summary>
+    /// <summary>The member was not asked, because the viewer is an observer, which asks no member.</summary>
     NotAsked,
 }
 
-/// <summary>What one member, or <c>loom status</c> through it, has seen of the cluster.</summary>
+/// <summary>
+/// What one member (the viewer), or <c>loom status</c> through it, has seen of the cluster.
+/// <see cref="ClusterSummary"/> is computed from it.
+/// </summary>
 internal sealed record ClusterObservation
 {
     /// <summary>The name of the member whose view this is.</summary>
@@ -34,20 +39,20 @@ internal sealed record ClusterObservation
 
     public required Raft.Configuration Configuration { get; init; }
 
-    /// <summary>For each member of the configuration.</summary>
+    /// <summary>The condition of each member of the configuration.</summary>
     public required IReadOnlyDictionary<MemberId, MemberCondition> Conditions { get; init; }
 
     public bool IsFormed { get; init; } = true;
 
-    /// <summary>The viewer knows a leader that has a quorum.</summary>
+    /// <summary>True if the viewer knows a leader that has a quorum.</summary>
     public bool HasLeader { get; init; }
 
-    /// <summary>Voters that the leader cannot count on.</summary>
+    /// <summary>The voters that the leader cannot count on for a quorum.</summary>
     public IReadOnlyCollection<MemberId> MissingVoters { get; init; } = [];
 
     public IReadOnlyCollection<CutLink> Cuts { get; init; } = [];
 
-    /// <summary>Members that wait for the state of another one. They may vote, and cannot serve.</summary>
+    /// <summary>The members that wait for a copy of another member's state. They may vote, but cannot serve.</summary>
     public IReadOnlyCollection<MemberId> WithoutState { get; init; } = [];
 
     /// <summary>The members that are heard, and do not wait for a state.</summary>
@@ -58,7 +63,10 @@ internal sealed record ClusterObservation
             ),
         ];
 
-    /// <summary>The votes promise more than the states hold: these lie in one datacenter at most.</summary>
+    /// <summary>
+    /// True if some members wait for a state, and those that have one are all in one datacenter. The data is then less
+    /// safe than the votes suggest.
+    /// </summary>
     public bool IsStateAtRisk => WithoutState.Count > 0 && WithState.DistinctBy(one => one.Datacenter).Count() < 2;
 
     /// <summary>The kinds of the active alarms.</summary>
@@ -67,6 +75,6 @@ internal sealed record ClusterObservation
     /// <summary>The members that have a warning, such as a certificate that expires soon.</summary>
     public IReadOnlyCollection<MemberId> Warned { get; init; } = [];
 
-    /// <summary>What can be lost from here on, in words.</summary>
+    /// <summary>A sentence that says which further failures the cluster would survive.</summary>
     public string Placement { get; init; } = "";
 }

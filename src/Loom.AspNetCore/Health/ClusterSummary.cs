@@ -2,7 +2,7 @@ using Loom.Raft;
 
 namespace Loom.AspNetCore.Health;
 
-/// <summary>How the cluster is, as far as the viewer knows.</summary>
+/// <summary>The overall health of the cluster, as far as the viewing member knows it.</summary>
 internal enum ClusterCondition
 {
     /// <summary>Every member is well and current.</summary>
@@ -16,13 +16,14 @@ internal enum ClusterCondition
 }
 
 /// <summary>
-/// The first thing that the dashboard and <c>loom status</c> say (decision 0043). What is wrong comes before what can be lost.
-/// A viewer without a quorum speaks only of itself: it cannot tell a dead cluster from its own broken network.
+/// The headline with which the dashboard and <c>loom status</c> sum up the cluster's health (decision 0043).
 /// </summary>
-/// <param name="Condition">It decides the colour and the exit code.</param>
-/// <param name="Headline">One or two sentences.</param>
-/// <param name="CanLoseVoters">Any so many more voters may fail; 0 without a quorum.</param>
-/// <param name="CanLoseDatacenter">Any one more datacenter may fail.</param>
+/// <remarks>It says what is wrong if anything is, and else which failures the cluster would survive. A viewer without a
+/// quorum speaks only of itself, because it cannot tell a dead cluster from its own broken network.</remarks>
+/// <param name="Condition">The overall health, which decides the colour and the exit code.</param>
+/// <param name="Headline">The summary in one or two sentences.</param>
+/// <param name="CanLoseVoters">How many more voters may fail, whichever they are. It is 0 without a quorum.</param>
+/// <param name="CanLoseDatacenter">True if any one more datacenter may fail.</param>
 internal sealed record ClusterSummary(
     ClusterCondition Condition,
     string Headline,
@@ -60,7 +61,10 @@ internal sealed record ClusterSummary(
         );
     }
 
-    /// <summary>An observer speaks of itself and of the alarms. It knows nothing of the health of members.</summary>
+    /// <summary>
+    /// Returns the summary of an observer, which covers only the observer itself and the alarms. An observer knows
+    /// nothing of the health of members.
+    /// </summary>
     public static ClusterSummary OfObserver(ClusterObservation seen, MemberId source) =>
         seen.Configuration.Find(source) is not { } feeder
             ? new(ClusterCondition.NoQuorum, "No member feeds this observer.")
@@ -80,12 +84,12 @@ internal sealed record ClusterSummary(
             : $"{seen.Viewer} has no quorum: it does not hear {Names(unheard)}. They may be working.";
     }
 
-    /// <summary>The worst first.</summary>
+    /// <summary>Describes each thing that is wrong with the cluster, the worst first.</summary>
     private static IEnumerable<string> Outages(ClusterObservation seen)
     {
         Member[] unheard = In(seen, MemberCondition.Unheard);
 
-        // A member that names no datacenter stands in one of its own name.
+        // A member that names no datacenter is in one of its own name, which is not reported as a datacenter.
         string[] datacenters =
         [
             .. seen

@@ -3,7 +3,10 @@ using Loom.Client.Protos;
 
 namespace Loom.AspNetCore.Health;
 
-/// <summary>gRPC's health service. Like etcd's it knows one service, the empty name: the whole server.</summary>
+/// <summary>
+/// Serves gRPC's standard health service. Like etcd, it knows only the empty service name, which means the whole
+/// server.
+/// </summary>
 internal sealed class GrpcHealthService(HealthProbe probe) : Loom.Client.Protos.Health.HealthBase
 {
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(500);

@@ -5,10 +5,15 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Health;
 
-/// <summary>etcd's plain HTTP endpoints: /health, /livez, /readyz (and each check under them), /version.</summary>
+/// <summary>
+/// Maps etcd's plain HTTP endpoints: /health, /livez and /readyz (with a path for each check below them), and /version.
+/// </summary>
 internal static class HealthEndpoints
 {
-    /// <summary>etcd lacks this check, so it is listed only when it fails.</summary>
+    /// <summary>
+    /// The name of the check of the client port's certificate. etcd lacks this check, so it is listed only when it
+    /// fails.
+    /// </summary>
     private const string Certificate = "certificate";
 
     private static readonly string[] LiveChecks = ["serializable_read"];

@@ -3,29 +3,36 @@ using Loom.AspNetCore.Etcd.Translation;
 namespace Loom.AspNetCore.Health;
 
 /// <summary>
-/// The checks behind /health, /livez, /readyz and gRPC's health service. Each gives null when well, else the reason.
+/// The checks behind /health, /livez, /readyz and gRPC's health service. Each check returns null if all is well, and
+/// otherwise the reason why not.
 /// </summary>
 internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime lifetime)
 {
-    /// <summary>Load balancers ask every second or two and want a response, not etcd's 7 s of timeout.</summary>
+    /// <summary>
+    /// How long a check waits for the quorum. Load balancers ask every second or two, so etcd's 7 s would be too long.
+    /// </summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
     private volatile bool stopping;
 
-    /// <summary>Set when the node is asked to stop: load balancers should move on before the port closes.</summary>
+    /// <summary>True once the node is asked to stop, so that load balancers move on before the port closes.</summary>
     public bool Stopping
     {
         get => stopping || lifetime.ApplicationStopping.IsCancellationRequested;
         set => stopping = value;
     }
 
-    /// <summary>False while a host waits for another process to release its data directory. It lives, and is not ready.</summary>
+    /// <summary>
+    /// Whether the store is open. It is not while a host waits for another process to release the data directory. The
+    /// member is then alive, but not ready.
+    /// </summary>
     public bool IsOpen => Status is not null;
 
     /// <inheritdoc cref="Readiness.Refusal"/>
     public string? Refusal => Readiness.Refusal(store, Stopping);
 
     /// <summary>
-    /// Why no new client can connect. It is no part of <see cref="Refusal"/>: a client that is connected should stay.
+    /// Returns why no new client can connect, or null if one can. It is not part of <see cref="Refusal"/>, because a
+    /// client that is connected should stay.
     /// </summary>
     public Func<string?> PortFault { get; set; } = static () => null;
 
@@ -51,8 +58,8 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     }
 
     /// <summary>
-    /// An active alarm that makes calls of clients fail here, in etcd's words; null: none.
-    /// <paramref name="isExcluded"/>: which ones the caller does not care about.
+    /// Returns etcd's name for an active alarm that makes calls of clients fail here, or null if there is none. Alarms
+    /// for which <paramref name="isExcluded"/> returns true are ignored.
     /// </summary>
     public string? Alarm(Func<string, bool> isExcluded)
     {
@@ -61,7 +68,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
             return null;
         }
 
-        // A low disk is told where it makes puts fail, not on every member.
+        // A low disk is reported only where it makes puts fail, and not on every member.
         return AlarmTranslation
             .All([.. status.Alarms.Where(alarm => alarm.Kind != AlarmKind.LowDisk)])
             .Select(alarm => AlarmTranslation.Name(alarm.Alarm))
@@ -71,25 +78,30 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
             .FirstOrDefault(name => !isExcluded(name));
     }
 
-    /// <summary>This member failed, or the cluster's replicas differ.</summary>
+    /// <summary>
+    /// Returns the reason if this member has failed or the cluster's replicas differ, and otherwise null.
+    /// </summary>
     public string? DataCorruption() =>
         Failure
         ?? (Status?.Alarms.Any(alarm => alarm.Kind == AlarmKind.Corrupt) == true ? "alarm activated: CORRUPT" : null);
 
     /// <summary>
-    /// Whether this member lives. One that waits for a state, or whose own is known to be wrong, does: it gets another
-    /// one, and a restart would not hasten that.
+    /// The liveness check: returns the reason if this member has failed or stopped, and otherwise null. A member that
+    /// waits for a state, or whose own state is known to be wrong, counts as alive. It gets another state, and a
+    /// restart would not speed that up.
     /// </summary>
     public string? SerializableRead() =>
         Failure ?? (Status?.Raft.Role == ReplicaRole.Stopped ? "the store is stopped" : null);
 
-    /// <summary>Whether a local read is served, now.</summary>
+    /// <summary>Returns why a local read would fail now, or null if it would be served.</summary>
     public string? LocalRead() => SerializableRead() ?? Readiness.ReadRefusal(store);
 
     public ValueTask<string?> LinearizableReadAsync(CancellationToken cancellationToken) =>
         LinearizableReadAsync(ReadTimeout, cancellationToken);
 
-    /// <summary>Whether this member is ready, and passes a read barrier in time.</summary>
+    /// <summary>
+    /// Returns null if this member is ready and passes a read barrier in time, and otherwise the reason.
+    /// </summary>
     public async ValueTask<string?> LinearizableReadAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (Refusal is { } refusal)

@@ -10,16 +10,16 @@ using Loom.AspNetCore.Metrics;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// The gRPC services of a member, and what they share, for the node and for <c>MapLoom</c>. All are singletons: they hold
-/// no state of a call, and gRPC would make one for each call otherwise.
+/// Registers and maps the services of the API, both for the node and for <c>MapLoom</c>. All are singletons, because
+/// they hold no state of a call, and gRPC would otherwise create one for each call.
 /// </summary>
 internal static class ApiServices
 {
-    /// <param name="services">The host's.</param>
-    /// <param name="settings">The member's.</param>
-    /// <param name="store">
-    /// Called once the store is open. The store is no service itself: the host would dispose of it.
-    /// </param>
+    /// <summary>Registers the gRPC services and all that they share.</summary>
+    /// <param name="services">The container to add them to.</param>
+    /// <param name="settings">The member's settings for the API.</param>
+    /// <param name="store">Returns the store, and is called once the store is open. The store is not registered as a
+    /// service, because the container would dispose of it.</param>
     public static void AddApi(this IServiceCollection services, ApiSettings settings, Func<ILoomReplica> store)
     {
         CallMetrics calls = new(settings.ExtensiveMetrics);
@@ -75,7 +75,9 @@ internal static class ApiServices
         });
     }
 
-    /// <summary>Needs no store yet: a service is made for its first call.</summary>
+    /// <summary>
+    /// Maps all gRPC services. The store need not be open yet, because a service is created at its first call.
+    /// </summary>
     public static void MapGrpcApi(this IEndpointRouteBuilder routes)
     {
         routes.MapGrpcService<KvService>();
@@ -98,11 +100,15 @@ internal static class ApiServices
         routes.MapGrpcService<ReflectionV1ServiceImpl>();
     }
 
-    /// <summary>What is served beside gRPC. To be called after <see cref="MapGrpcApi"/>.</summary>
-    /// <param name="routes">With the services of <see cref="AddApi"/>.</param>
-    /// <param name="store">What is served.</param>
-    /// <param name="bodies">Learns here which methods there are.</param>
-    /// <param name="gateway">Null: there is no JSON gateway.</param>
+    /// <summary>
+    /// Maps the plain HTTP endpoints: health, metrics, probes and the JSON gateway. Call it after
+    /// <see cref="MapGrpcApi"/>.
+    /// </summary>
+    /// <param name="routes">The routes to add to. Their service provider must have the services of
+    /// <see cref="AddApi"/>.</param>
+    /// <param name="store">The store that is served.</param>
+    /// <param name="bodies">The middleware for gRPC's bodies, which is told here which methods there are.</param>
+    /// <param name="gateway">The JSON gateway, or null if it is turned off.</param>
     public static void MapHttpApi(
         this IEndpointRouteBuilder routes,
         ILoomReplica store,

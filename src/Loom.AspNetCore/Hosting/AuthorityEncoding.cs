@@ -4,16 +4,17 @@ using System.Text;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// Reads the value of HTTP/2's <c>:authority</c>: "http://10.0.0.1:2379/" is read as "10.0.0.1:2379". Go's clientv3 3.4
-/// (Debian's etcdctl) sends an endpoint as its user wrote it, and 3.5.0 sends a list of all endpoints. etcd does not look
-/// at it, and Kestrel would reset the stream before any of our code sees it. So a value that names no host is read as
-/// "unknown.invalid", which is on no list of hosts.
+/// Repairs the invalid <c>:authority</c> headers that some etcd clients send, for which Kestrel would reset the stream
+/// before any of our code sees it.
 /// </summary>
 /// <remarks>
-/// An encoding, since how the bytes of a header become its text is the one thing that Kestrel asks for before it checks
-/// that text. It still checks what is given here: a value with a control character is left as it is, and refused there.
-/// Kestrel keeps the text with its pooled streams and compares bytes first, so a client without a scheme comes here
-/// once per pooled stream, not once per request.
+/// <para>Go's clientv3 3.4 (Debian's etcdctl) sends an endpoint as its user wrote it, and 3.5.0 sends a list of all
+/// endpoints. etcd ignores the header. So this class reads "http://10.0.0.1:2379/" as "10.0.0.1:2379", and a value that
+/// names no host as "unknown.invalid", which is on no list of hosts.</para>
+/// <para>It is an <see cref="Encoding"/>, because decoding a header's bytes is the only hook that Kestrel calls before
+/// it validates the text. Kestrel still validates the result, so a value with a control character is left as it is, and
+/// refused there. Kestrel keeps the text with its pooled streams and compares bytes first, so for a client without a
+/// scheme this runs once per pooled stream, and not once per request.</para>
 /// </remarks>
 internal sealed class AuthorityEncoding : Encoding
 {
@@ -21,7 +22,7 @@ internal sealed class AuthorityEncoding : Encoding
 
     public static readonly AuthorityEncoding Instance = new();
 
-    // What Kestrel accepts in a name, and between brackets.
+    // The bytes that Kestrel accepts in a host name, and in an address between brackets.
     private static readonly SearchValues<byte> NameBytes = SearchValues.Create(
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!$&'()-._~"u8
     );
@@ -32,7 +33,8 @@ internal sealed class AuthorityEncoding : Encoding
     private static ReadOnlySpan<byte> UnknownHost => "unknown.invalid"u8;
 
     /// <summary>
-    /// For <c>KestrelServerOptions.RequestHeaderEncodingSelector</c>. Null: Kestrel's default, for every other header.
+    /// The selector for <c>KestrelServerOptions.RequestHeaderEncodingSelector</c>. It returns null for every other
+    /// header, which keeps Kestrel's default.
     /// </summary>
     public static Encoding? Select(string headerName) => headerName == Authority ? Instance : null;
 
@@ -55,7 +57,7 @@ internal sealed class AuthorityEncoding : Encoding
         : HostAndPort(value) is var host && IsHost(host) ? host
         : UnknownHost;
 
-    /// <summary>A name or an address in brackets, and perhaps a port.</summary>
+    /// <summary>Returns whether the value is a host name or an address in brackets, with or without a port.</summary>
     private static bool IsHost(ReadOnlySpan<byte> value)
     {
         int colon = value.LastIndexOf((byte)':');
@@ -70,7 +72,8 @@ internal sealed class AuthorityEncoding : Encoding
     }
 
     /// <summary>
-    /// What stands between the scheme and the path. Without a scheme, or with nothing behind it, the value as it is.
+    /// Returns the part of a URL between its scheme and its path. If there is no scheme, or that part is empty, it
+    /// returns the value unchanged.
     /// </summary>
     private static ReadOnlySpan<byte> HostAndPort(ReadOnlySpan<byte> value)
     {

@@ -3,17 +3,19 @@ using Microsoft.Extensions.Options;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// Keeps errors out of the log that say nothing about the node, and would only alarm its operator. gRPC logs each with a stack:
-/// <list type="bullet">
-/// <item>When a call passes its deadline, gRPC completes the response itself. A method that ends in the same moment then
-/// writes to a completed response, which Kestrel refuses. The client has been told "deadline exceeded".</item>
-/// <item>A client cancels a call, and so resets its stream, while gRPC reads the request.</item>
-/// <item>A client's connection ends while gRPC reads the request. Clients close theirs whenever they move to another member.</item>
-/// </list>
+/// A logger factory that drops three errors which gRPC logs with a stack trace. They say nothing about the node, and
+/// would only alarm its operator.
 /// </summary>
 /// <remarks>
-/// Only this category is looked at, and only what Kestrel itself refuses there: an error of a service is of another
-/// origin.
+/// <list type="bullet">
+/// <item>When a call passes its deadline, gRPC completes the response itself. A method that ends in the same moment
+/// then writes to a completed response, which Kestrel refuses. The client has been told "deadline exceeded".</item>
+/// <item>A client cancels a call, and so resets its stream, while gRPC reads the request.</item>
+/// <item>A client's connection ends while gRPC reads the request. Clients close theirs whenever they move to another
+/// member.</item>
+/// </list>
+/// <para>Only the category of gRPC's call handler is filtered, and in it only exceptions of Kestrel itself. An error of
+/// a service has another origin, and is still logged.</para>
 /// </remarks>
 internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
 {
@@ -22,7 +24,7 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
     private const string Reset = "The client reset the request stream.";
     private const string Aborted = "The request stream was aborted.";
 
-    /// <summary>Makes it the factory of a host.</summary>
+    /// <summary>Registers this class as the logger factory of a host.</summary>
     public static void Use(IServiceCollection services) =>
         services.AddSingleton<ILoggerFactory>(provider => new CallLog(
             new LoggerFactory(

@@ -6,14 +6,17 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// An HTTP/2 connection that a stopping node ends stays open until its client has closed it, for
-/// <see cref="Timeout"/> at most. The node's last frame says which calls it took, so the client sends the others to
-/// another member. Kestrel closes right behind that frame. A client that is just sending then finds a broken connection,
-/// and cannot tell what became of its writes.
+/// Keeps an HTTP/2 connection of a stopping node open until its client has closed it, for <see cref="Timeout"/> at
+/// most.
 /// </summary>
+/// <remarks>The node's last frame says which calls it has accepted, so that the client can send the others to another
+/// member. But Kestrel closes the socket right after that frame. A client that is sending at that moment would find a
+/// broken connection, and could not tell what became of its writes.</remarks>
 internal static class GracefulClose
 {
-    /// <summary>A client needs one way of the network, and a moment.</summary>
+    /// <summary>
+    /// How long the client gets to close. It needs a one-way trip over the network, and a moment to react.
+    /// </summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
 
     public static Task RunAsync(ConnectionDelegate next, ConnectionContext connection) =>
@@ -43,7 +46,10 @@ internal static class GracefulClose
         }
     }
 
-    /// <summary>What the client still sends is about calls that were not taken.</summary>
+    /// <summary>
+    /// Waits until the client closes the connection, and discards what it still sends, which belongs to calls that were
+    /// not accepted.
+    /// </summary>
     private static async Task AwaitClientAsync(PipeReader input, CancellationToken closed)
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(closed);
@@ -58,11 +64,14 @@ internal static class GracefulClose
         catch (Exception exception)
             when (exception is OperationCanceledException or IOException or InvalidOperationException)
         {
-            // It does not close, its connection broke, or the server has read its end already and kept the buffer.
+            // The client has not closed in time, or its connection broke, or the server has read its end already and
+            // kept the buffer.
         }
     }
 
-    /// <summary>The connection's two directions. Kestrel cannot complete them, which would close the socket.</summary>
+    /// <summary>
+    /// Wraps both directions of a connection so that Kestrel cannot complete them, which would close the socket.
+    /// </summary>
     private sealed class Kept(IDuplexPipe inner) : IDuplexPipe
     {
         public PipeReader Input { get; } = new KeptReader(inner.Input);

@@ -6,8 +6,9 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// The gRPC services of the client port. Tools such as grpcurl ask a node for them, and <see cref="CallBodies"/>
-/// learns from them what a request may hold. A node that serves a method that is missing here does not start.
+/// The descriptors of all gRPC services on the client port. Tools such as grpcurl get them by reflection, and
+/// <see cref="CallBodies"/> learns from them what a request may hold. A node that serves a method that is missing here
+/// does not start.
 /// </summary>
 internal static class GrpcServices
 {

@@ -7,21 +7,28 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Loom.AspNetCore.Hosting;
 
-/// <summary>Tells HTTP/2 from HTTP/1.1 on a cleartext connection, by its first bytes.</summary>
+/// <summary>
+/// Lets one port without TLS serve both HTTP/2 and HTTP/1.1, by looking at the first bytes of each connection.
+/// </summary>
 internal static class Http2Preface
 {
     public static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
 
-    /// <summary>Tells Kestrel what TLS would have told it. Kestrel then takes the connection for an encrypted one.</summary>
+    /// <summary>
+    /// Makes Kestrel use HTTP/2 on a connection, by setting the features that a TLS handshake would have set. Kestrel
+    /// then treats the connection as encrypted.
+    /// </summary>
     public static void Announce(ConnectionContext connection)
     {
         connection.Features.Set<ITlsConnectionFeature>(NoCertificate.Instance);
         connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Protocol.Instance);
     }
 
-    /// <summary>Reads the first bytes, and gives them back. Null: the peer went away, or said nothing for too long.</summary>
+    /// <summary>Peeks at the first bytes of a connection, and leaves them unread.</summary>
+    /// <returns>True for HTTP/2 and false for anything else, or null if the peer has left or stayed silent for too
+    /// long.</returns>
     public static async ValueTask<bool?> FindAsync(
         ConnectionContext connection,
         TimeSpan timeout,
@@ -65,8 +72,10 @@ internal static class Http2Preface
     }
 
     /// <summary>
-    /// True: the whole preface; false: a byte differs (POST and PUT begin with P as well); null: not enough bytes.
+    /// Compares the first bytes with HTTP/2's preface. One byte is not enough, because POST and PUT start with P too.
     /// </summary>
+    /// <returns>True if the whole preface is there, false if a byte differs, or null if more bytes are
+    /// needed.</returns>
     private static bool? Compare(in ReadOnlySequence<byte> buffer)
     {
         Span<byte> first = stackalloc byte[Preface.Length];

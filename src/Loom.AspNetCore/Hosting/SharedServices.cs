@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// The services of the node for every request. All of them live as long as the node, so no request needs a scope of its
-/// own, which ASP.NET Core would make and dispose of for each.
+/// Gives every request the node's root service provider. All services live as long as the node, so no request needs the
+/// scope that ASP.NET Core would otherwise create and dispose of for each.
 /// </summary>
 internal sealed class SharedServices(IServiceProvider services) : IServiceProvidersFeature
 {

@@ -11,8 +11,9 @@ using Microsoft.Extensions.Configuration;
 namespace Loom.AspNetCore.Mapping;
 
 /// <summary>
-/// The endpoint of Kestrel on which one store is served. It marks its connections, and the store's routes match only on
-/// those. A rule about the Host header would not do: a client writes there what it likes.
+/// The endpoint of Kestrel on which one store is served, and the route constraint that keeps the store's routes on it.
+/// It marks its connections, and the routes match only on marked ones. A rule about the Host header would not do,
+/// because a client can put anything there.
 /// </summary>
 internal sealed class ClientEndpoint(string name, string? storeName) : IRouteConstraint
 {
@@ -24,17 +25,23 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
 
     public string Key => Stores.KeyOf(storeName);
 
-    /// <summary>Where Kestrel listens, once it has started. Null: another server runs, or this is no TCP port.</summary>
+    /// <summary>
+    /// The URL at which Kestrel listens, once it has started. It is null if the server is not Kestrel, or the endpoint
+    /// is not a TCP port.
+    /// </summary>
     public string? BoundUrl =>
         configured is { ListenOptions.IPEndPoint: { } bound } endpoint
             ? $"{(endpoint.IsHttps ? "https" : "http")}://{bound}"
             : null;
 
-    /// <summary>What it shows to clients. Null: it speaks cleartext, or the application chooses for each connection.</summary>
+    /// <summary>
+    /// The certificate that the endpoint presents to clients. It is null without TLS, or if the application chooses one
+    /// for each connection.
+    /// </summary>
     public X509Certificate2? Certificate =>
         configured is { IsHttps: true } endpoint ? endpoint.HttpsOptions.ServerCertificate : null;
 
-    /// <summary>Other machines reach it, and need no certificate.</summary>
+    /// <summary>True if other machines can reach the endpoint, and need no client certificate.</summary>
     public bool TakesStrangers =>
         configured is { ListenOptions.IPEndPoint: { } bound } endpoint
         && !IPAddress.IsLoopback(bound.Address)
@@ -42,7 +49,8 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
             endpoint.IsHttps && endpoint.HttpsOptions.ClientCertificateMode == ClientCertificateMode.RequireCertificate
         );
 
-    /// <exception cref="InvalidOperationException">Its store or its name is taken.</exception>
+    /// <summary>Checks that no other client endpoint has the same store or the same name.</summary>
+    /// <exception cref="InvalidOperationException">The store or the name is taken.</exception>
     public void RequireOwn(IServiceCollection services)
     {
         foreach (
@@ -83,7 +91,7 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         _ = Url(configuration);
         (kestrel.ConfigurationLoader ?? kestrel.Configure(configuration.GetSection("Kestrel"))).Endpoint(name, Use);
 
-        // Kestrel has this for the whole server only. The application's own choice comes first.
+        // Kestrel has only one selector for the whole server, so the application's own choice takes precedence.
         Func<string, Encoding?> own = kestrel.RequestHeaderEncodingSelector;
         kestrel.RequestHeaderEncodingSelector = header => own(header) ?? AuthorityEncoding.Select(header);
     }
@@ -98,7 +106,10 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         routeDirection == RouteDirection.IncomingRequest
         && httpContext?.Features.Get<IConnectionItemsFeature>()?.Items.ContainsKey(this) == true;
 
-    /// <summary>Clients most likely reach a member where the other members do.</summary>
+    /// <summary>
+    /// Returns the host of this member's peer URL, or "localhost". Clients most likely reach a member where the other
+    /// members do.
+    /// </summary>
     private static string PeerHost(LoomOptions options) =>
         options.InitialCluster.FirstOrDefault(member => member.Name == options.Name)?.PeerUrls is [string url, ..]
         && Uri.TryCreate(url, UriKind.Absolute, out Uri? peer)
@@ -118,7 +129,7 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         configured = endpoint;
         ListenOptions listen = endpoint.ListenOptions;
 
-        // Only where it differs: Kestrel warns about both protocols on cleartext when they were asked for.
+        // Set this only if it differs, because Kestrel logs a warning when both protocols are asked for without TLS.
         if (!listen.Protocols.HasFlag(HttpProtocols.Http1AndHttp2))
         {
             listen.Protocols = HttpProtocols.Http1AndHttp2;

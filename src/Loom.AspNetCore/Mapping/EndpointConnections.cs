@@ -6,12 +6,15 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Mapping;
 
-/// <summary>The begin and the end of each connection to a client endpoint.</summary>
+/// <summary>
+/// Connection middleware for a client endpoint. It chooses between HTTP/1.1 and HTTP/2 if there is no TLS, and closes
+/// the connection in bounded time when the server stops.
+/// </summary>
 internal static class EndpointConnections
 {
     /// <summary>
-    /// What a connection has left when the server stops; then it is aborted. Streams end by themselves at once, but a
-    /// client that does not read would hold the host for its whole shutdown timeout.
+    /// How long a connection may stay open after the server starts to stop, before it is aborted. Streams end by
+    /// themselves at once, but a client that does not read would hold the host for its whole shutdown timeout.
     /// </summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
 
@@ -59,8 +62,9 @@ internal static class EndpointConnections
     }
 
     /// <summary>
-    /// Takes back the claim of TLS at the first read, when Kestrel has chosen HTTP/2 and has no request yet. Otherwise the
-    /// application would take these requests for https, and Kestrel would refuse their scheme.
+    /// Removes the pretended TLS feature of <see cref="Http2Preface.Announce"/> at the first read, when Kestrel has
+    /// chosen HTTP/2 and has no request yet. Otherwise the application would take these requests for https, and Kestrel
+    /// would refuse their scheme.
     /// </summary>
     private sealed class Cleartext(IDuplexPipe inner, IFeatureCollection features) : PipeReader, IDuplexPipe
     {

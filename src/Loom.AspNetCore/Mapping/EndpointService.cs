@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Authorization;
 
 namespace Loom.AspNetCore.Mapping;
 
-/// <summary>Starts the API of a store when the server listens, and warns once if it serves any caller.</summary>
+/// <summary>
+/// Starts the API of a store once the server listens, and logs one warning if any caller could read and change all
+/// keys.
+/// </summary>
 internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endpoint) : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -49,7 +52,9 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
         }
     }
 
-    /// <returns>False: the store is not open yet, because another process holds its data directory.</returns>
+    /// <summary>
+    /// Starts the API if the store is open. Returns false while another process still holds the data directory.
+    /// </summary>
     private bool TryStart(HostedApi api)
     {
         if (!api.IsStoreOpen)
@@ -73,8 +78,8 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
         endpoint.Certificate is { } shown ? [CertificateReport.Of("client certificate", "", shown)] : [];
 
     /// <summary>
-    /// Whether a route of the store is mapped that asks nothing of its callers. A fallback policy does not count: a route
-    /// may pass it by, and this cannot be seen here.
+    /// Returns whether any route of the store is mapped without authorization. A fallback policy does not count as
+    /// protection, because a route may bypass it, and that cannot be seen here.
     /// </summary>
     private bool HasOpenRoute() =>
         host.GetRequiredService<EndpointDataSource>()
@@ -84,7 +89,10 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
                 route.GetMetadata<IAllowAnonymous>() is not null || route.GetMetadata<IAuthorizeData>() is null
             );
 
-    /// <summary>Only a cluster with a leader can tell, so this asks until there is one or the host stops.</summary>
+    /// <summary>
+    /// Returns whether users are enabled. Only a cluster with a leader can tell, so it retries until there is one or
+    /// the host stops.
+    /// </summary>
     private async Task<bool> HasUsersAsync(CancellationToken stop)
     {
         ILoomReplica store = Stores.Find(host, endpoint.StoreName);

@@ -16,8 +16,9 @@ using Microsoft.Extensions.Options;
 namespace Loom.AspNetCore.Mapping;
 
 /// <summary>
-/// The API of one store inside an application. It has services and routes of its own, and the application gets only a
-/// plain route in front of each. So the gRPC options and interceptors of the one never reach the other.
+/// Hosts the API of one store inside an application. It has a service container and routes of its own, and the
+/// application gets only a plain route in front of each. So the gRPC options and interceptors of Loom and of the
+/// application never affect each other.
 /// </summary>
 internal sealed class HostedApi : IAsyncDisposable
 {
@@ -52,11 +53,14 @@ internal sealed class HostedApi : IAsyncDisposable
         served = [.. routes.DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>()];
     }
 
-    /// <summary>Each route has the <see cref="ClientEndpoint"/> as its constraint and among its metadata.</summary>
+    /// <summary>
+    /// Adds a route to the application for each route of the API. Each has the <see cref="ClientEndpoint"/> as its
+    /// constraint and among its metadata.
+    /// </summary>
     public IEndpointConventionBuilder Map(IEndpointRouteBuilder routes)
     {
-        // First on its own endpoint: the application may have a /health too, or a route for every path.
-        // Without the application's timeout of requests: a watch lives for days.
+        // These routes come first on their endpoint, because the application may have a /health too, or a catch-all
+        // route. They have no request timeout, because a watch lives for days.
         RouteGroupBuilder group = routes.MapGroup("").WithOrder(-1).WithMetadata(endpoint);
         group.DisableRequestTimeout();
         foreach (RouteEndpoint inner in served)
@@ -82,14 +86,18 @@ internal sealed class HostedApi : IAsyncDisposable
     /// <inheritdoc cref="HealthProbe.IsOpen"/>
     public bool IsStoreOpen => services.GetRequiredService<HealthProbe>().IsOpen;
 
-    /// <summary>The store is open, and the server listens.</summary>
+    /// <summary>
+    /// Records the bound address, and starts to sample metrics. Call it when the store is open and the server listens.
+    /// </summary>
     public void Start()
     {
         services.GetRequiredService<NodeAddresses>().Bound = endpoint.BoundUrl is { } url ? [url] : [];
         services.GetRequiredService<NodeMetrics>().Start();
     }
 
-    /// <summary>The store is open.</summary>
+    /// <summary>
+    /// Makes the facts and certificates of the client port available to the doctor. Call it when the store is open.
+    /// </summary>
     public void RegisterDoctorHandlers(Func<PortReport> facts, Func<IReadOnlyList<CertificateReport>> certificates) =>
         services.GetRequiredService<ClientPort>().Start(facts, certificates);
 
@@ -108,21 +116,21 @@ internal sealed class HostedApi : IAsyncDisposable
 
     private static ServiceProvider CreateServices(IServiceProvider host, ApiSettings settings, ILoomReplica store)
     {
-        // A container does not dispose of the instances that it is given.
+        // The host's objects are added as instances, which this container does not dispose of.
         ServiceCollection own = new();
         own.AddSingleton<ILoggerFactory>(new CallLog(host.GetRequiredService<ILoggerFactory>()));
         own.AddSingleton(host.GetRequiredService<IHostApplicationLifetime>());
         own.AddLogging();
         own.AddApi(settings, () => store);
 
-        // Its routes for unknown services would take the calls of the application's own.
+        // gRPC's catch-all routes for unknown services would take the calls of the application's own services.
         own.Configure<GrpcServiceOptions>(grpc => grpc.IgnoreUnknownServices = true);
         return own.BuildServiceProvider();
     }
 
     private async Task ServeAsync(HttpContext context, string method, RequestDelegate serve)
     {
-        // A browser sends a POST to any address that a page names, with the user's cookies.
+        // Refuse web pages, because a browser sends a POST to any address that a page names, with the user's cookies.
         if (BrowserPage.HasSent(context.Request, context.Request.Headers.Origin.ToString()))
         {
             context.Response.StatusCode = StatusCodes.Status403Forbidden;
@@ -132,7 +140,8 @@ internal sealed class HostedApi : IAsyncDisposable
             return;
         }
 
-        // The body of a quiet watch stays open and silent. A request that has begun has a timeout of its own.
+        // Turn Kestrel's min data rate off, because the body of a quiet watch stays open and silent. A request that has
+        // started to arrive has a timeout of its own.
         if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } rate)
         {
             rate.MinDataRate = null;
@@ -150,6 +159,7 @@ internal sealed class HostedApi : IAsyncDisposable
         }
     }
 
+    /// <summary>A route builder that collects the API's routes apart from those of the application.</summary>
     private sealed class OwnRoutes(IServiceProvider services) : IEndpointRouteBuilder
     {
         public IServiceProvider ServiceProvider => services;

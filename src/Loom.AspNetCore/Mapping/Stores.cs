@@ -1,16 +1,16 @@
 namespace Loom.AspNetCore.Mapping;
 
-/// <summary>The stores of a host. The name is null for the store of <c>AddLoom</c>.</summary>
+/// <summary>Finds the stores of a host by name. The name is null for the store of <c>AddLoom</c>.</summary>
 internal static class Stores
 {
-    /// <summary>The name of the store's options, and the key of its services here.</summary>
+    /// <summary>Returns the name of a store's options, which is also the key of its services in this project.</summary>
     public static string KeyOf(string? name) => name ?? "";
 
-    /// <summary>The call that adds the store, for messages.</summary>
+    /// <summary>Returns the C# call that adds the store, for error messages.</summary>
     public static string CallOf(string? name) => name is null ? "AddLoom(…)" : $"AddKeyedLoom(\"{name}\", …)";
 
-    /// <summary>The store opens when the host starts.</summary>
-    /// <exception cref="InvalidOperationException">There is none of that name.</exception>
+    /// <summary>Returns the replica with this name. It is not open until the host starts.</summary>
+    /// <exception cref="InvalidOperationException">The host has no such store, or the store is a client.</exception>
     public static ILoomReplica Find(IServiceProvider host, string? name) =>
         (name is null ? host.GetService<ILoomReplica>() : host.GetKeyedService<ILoomReplica>(name))
         ?? throw new InvalidOperationException(

@@ -7,17 +7,18 @@ using Loom.Raft;
 namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
-/// The names that etcd's dashboards and alerts (its mixin) read, from what this store knows of the same.
+/// Writes this store's figures under etcd's metric names, so that etcd's dashboards and alerts (its mixin) work with
+/// Loom.
 /// </summary>
 internal sealed class EtcdMetrics(ILoomReplica store, MeterReadings readings, EtcdVersion version)
 {
-    // etcd's: from 0.1 ms, doubling, 16 of them.
+    // The buckets are those of etcd: 16 of them, doubling from 0.1 ms.
     private static readonly double[] RoundTripBuckets = [.. Enumerable.Range(0, 16).Select(i => 0.0001 * (1 << i))];
     private readonly ConcurrentDictionary<ulong, HistogramCounts> roundTrips = new();
 
     /// <summary>
-    /// Notes the round trips as they are now: called every second, because the leader keeps a smoothed one and not
-    /// each.
+    /// Records the current round trip to each peer in its histogram. It is called every second, because the leader
+    /// keeps only a smoothed value, and not each round trip.
     /// </summary>
     public void SampleRoundTrips()
     {

@@ -8,13 +8,14 @@ using Loom.Raft.Diagnostics;
 namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
-/// Listens to the meters <c>Loom.*</c> of one member and keeps what histograms and counters said; gauges are asked when
-/// they are written. The one place that would change for another exporter: the meters are .NET's own, and
-/// OpenTelemetry's SDK can listen to them beside this.
+/// Collects the measurements of one member's <c>Loom.*</c> meters for /metrics. It accumulates histograms and counters,
+/// and reads gauges when the metrics are written.
 /// </summary>
+/// <remarks>Only this class would change for another exporter. The meters are .NET's own, and OpenTelemetry's SDK can
+/// listen to them at the same time.</remarks>
 internal sealed class MeterReadings : IDisposable
 {
-    /// <summary>Series that an instrument may have: the attempts of jobs have the most, some 600.</summary>
+    /// <summary>The max number of series of one instrument. The attempts of jobs have the most, about 600.</summary>
     private const int MaxSeries = 1024;
 
     private readonly ConcurrentDictionary<Instrument, ConcurrentDictionary<string, double>> values = new();
@@ -23,7 +24,9 @@ internal sealed class MeterReadings : IDisposable
     private MeterListener listener;
     private string directory;
 
-    /// <param name="directory">The member's data directory: its name may be that of another store in this process.</param>
+    /// <summary>Starts to listen to the meters of one member.</summary>
+    /// <param name="directory">The member's data directory. It identifies the member, whose name another store in this
+    /// process may have too.</param>
     public MeterReadings(string directory) => ListenTo(directory);
 
     /// <summary>Drops all readings, and listens to the meters of this directory from now on.</summary>
@@ -45,21 +48,22 @@ internal sealed class MeterReadings : IDisposable
         listener.Start();
     }
 
-    /// <summary>The histogram of that name; null: there is none.</summary>
+    /// <summary>Returns the histogram of the instrument with this name, or null if there is none.</summary>
     public HistogramCounts? Histogram(string instrument) =>
         histograms.FirstOrDefault(pair => pair.Key.Name == instrument).Value;
 
-    /// <summary>What a counter has come to, over all its tags.</summary>
+    /// <summary>Returns the sum of an instrument's values over all its tags.</summary>
     public double Total(string instrument) =>
         values.Where(pair => pair.Key.Name == instrument).Sum(pair => pair.Value.Values.Sum());
 
     /// <summary>
-    /// Everything, under names of Prometheus: dots become underscores, the unit and "total" are added.
+    /// Writes all instruments under names in Prometheus' style: dots become underscores, the unit is appended, and
+    /// counters end with "_total".
     /// </summary>
     public void Write(PrometheusText text)
     {
-        // Each dictionary is copied before it is sorted: LINQ fails on one that grows meanwhile.
-        // A gauge whose tags are gone (an alarm, a peer) must not stay.
+        // Gauges are cleared first, so that a series whose tags are gone (an alarm, a peer) does not stay. Below, each
+        // dictionary is copied before it is sorted, because LINQ fails on one that grows meanwhile.
         foreach ((Instrument instrument, ConcurrentDictionary<string, double> series) in values)
         {
             if (instrument.IsObservable)
@@ -167,7 +171,10 @@ internal sealed class MeterReadings : IDisposable
         listening.EnableMeasurementEvents(instrument);
     }
 
-    /// <summary>Null: the histogram has too many series.</summary>
+    /// <summary>
+    /// Returns the series of a histogram for these labels, and creates it if needed. Returns null if the histogram has
+    /// too many series.
+    /// </summary>
     private HistogramCounts? SeriesOf(Instrument instrument, string labels, IReadOnlyList<double> bounds)
     {
         ConcurrentDictionary<string, HistogramCounts> series = tagged.GetOrAdd(instrument, _ =>

@@ -6,8 +6,8 @@ using Loom.Jobs;
 namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
-/// /metrics: etcd's names, <c>loom_*</c> and the process, in Prometheus' text. One scrape at a time; others wait for
-/// it.
+/// Serves /metrics in Prometheus' text format: etcd's names, Loom's own <c>loom_*</c>, and the figures of the process.
+/// One scrape is written at a time, and others wait for it.
 /// </summary>
 internal sealed class NodeMetrics : IAsyncDisposable
 {
@@ -28,7 +28,7 @@ internal sealed class NodeMetrics : IAsyncDisposable
         etcd = new EtcdMetrics(store, readings, version);
     }
 
-    /// <summary>Begins to sample. To be called once, when the store is open.</summary>
+    /// <summary>Starts to sample round trips. Call it once, when the store is open.</summary>
     public void Start()
     {
         if (store.ObserverFolder() is { } folder)

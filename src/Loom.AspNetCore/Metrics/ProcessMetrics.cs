@@ -5,7 +5,9 @@ using Loom.Raft.Platform;
 
 namespace Loom.AspNetCore.Metrics;
 
-/// <summary>The process, under the names that every Prometheus client library uses.</summary>
+/// <summary>
+/// Writes the CPU, memory and file metrics of the process, under the names that every Prometheus client library uses.
+/// </summary>
 internal static class ProcessMetrics
 {
     public static void Write(PrometheusText text)

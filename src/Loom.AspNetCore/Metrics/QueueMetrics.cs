@@ -3,7 +3,10 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Metrics;
 
-/// <summary>The gauges of the queues of jobs: seven series for each. Every member has them, with or without a worker.</summary>
+/// <summary>
+/// Writes the gauges of the job queues, seven series for each queue. Every member reports them, whether it has a worker
+/// or not.
+/// </summary>
 internal static class QueueMetrics
 {
     public static void Write(PrometheusText text, IReadOnlyList<QueueReport> queues)

@@ -4,16 +4,20 @@ using Loom.Store.Records;
 
 namespace Loom.AspNetCore.Records;
 
-/// <summary>The indexes on one replica that need attention. It needs no quorum, and its work is bounded.</summary>
-/// <param name="Indexes">Those that are not built, or have pending records or duplicates.</param>
+/// <summary>
+/// The result of looking for indexes that need attention on one replica. The search needs no quorum, and its work is
+/// bounded.
+/// </summary>
+/// <param name="Indexes">The indexes that are not built, or have pending records or duplicates.</param>
 /// <param name="IsComplete">False if the store has too many keys or maps to look at all of them.</param>
 internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsComplete)
 {
-    // The doctor waits two seconds for the whole report.
+    // These limits keep the survey short, because the doctor waits only two seconds for the whole report.
     private const int MaxReads = 250;
     private const int MaxMaps = 500;
 
-    // Keys have revisions and no times. So a member remembers since when its surveys have seen each fault.
+    // When this member's surveys first saw each fault. The store cannot tell that, because keys have revisions and no
+    // times.
     private static readonly ConditionalWeakTable<object, Dictionary<Fault, long>> FirstSeen = [];
 
     public static async Task<IndexSurvey> OfAsync(ILoomStore store, TimeProvider time, CancellationToken token)
@@ -31,7 +35,7 @@ internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsCo
         }
         catch (LoomException)
         {
-            // The replica cannot be read. The other findings say why, and must still be given.
+            // The replica cannot be read. Do not fail the report, because its other findings say why.
             return new([], IsComplete: true);
         }
     }
@@ -76,6 +80,7 @@ internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsCo
             ? mark.CreateRevision
             : index.Stored.Created;
 
+    /// <summary>Identifies one fault of an index from one survey to the next.</summary>
     /// <param name="Map">The name of the map.</param>
     /// <param name="Index">The id of the index.</param>
     /// <param name="Cause">The revision that defined the unbuilt index, or that made its first record pending.</param>

@@ -12,13 +12,14 @@ internal static class KeyPartText
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
     private static readonly string[] TimeOfDayFormats = ["HH:mm:ss.FFFFFFF", "HH:mm"];
 
-    /// <param name="form">One of <see cref="KeyForms"/>.</param>
+    /// <summary>Returns the stored text for a value that a person has written.</summary>
+    /// <param name="form">The kind of value, one of <see cref="KeyForms"/>.</param>
     /// <param name="text">The value, without quotes.</param>
-    /// <returns>Null if the text is no value of this form.</returns>
+    /// <returns>The stored text, or null if the text is not a value of this form.</returns>
     public static string? Parse(string form, string text) =>
         ValueOf(form, text) is { } value ? KeyPart.Write(value.GetType(), value) : null;
 
-    /// <summary>Returns a value of this form for a message.</summary>
+    /// <summary>Returns an example value of this form, for an error message.</summary>
     public static string Example(string form) =>
         form switch
         {

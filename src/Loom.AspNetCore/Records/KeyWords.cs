@@ -11,11 +11,12 @@ internal readonly record struct KeyWord(byte[] Bytes, bool IsQuoted)
 }
 
 /// <summary>
-/// Splits a written key at its commas. A part in double quotes may hold commas, <c>\"</c>, <c>\\</c>, and <c>\xNN</c> for
-/// any stored byte. Spaces around a part do not count.
+/// Splits a written key at its commas. A part in double quotes may hold commas, <c>\"</c>, <c>\\</c>, and <c>\xNN</c>
+/// for any stored byte. Spaces around a part do not count.
 /// </summary>
 internal static class KeyWords
 {
+    /// <summary>Splits a written key into its parts, and removes their quotes and escapes.</summary>
     /// <exception cref="FormatException">A quote or an escape is broken.</exception>
     public static List<KeyWord> Split(string text)
     {

@@ -16,7 +16,7 @@ internal static class MapSearch
 
     private static readonly KeyRange JobRange = KeyRange.Prefix(JobKeys.Root);
 
-    /// <summary>Whether an application could have given this name to a map.</summary>
+    /// <summary>Returns whether an application could have given this name to a map.</summary>
     public static bool IsName(ReadOnlyMemory<byte> name) =>
         Utf8.IsValid(name.Span)
         && !KeyText.Of(name).Split('/').Contains("")
@@ -27,10 +27,12 @@ internal static class MapSearch
     public static MapKeys? OfRecord(ReadOnlyMemory<byte> key) =>
         MapKeys.PartOf(key.Span, out int length) == MapPart.Record && IsMap(key[..length]) ? new(key[..length]) : null;
 
-    /// <summary>Returns the names of the maps that have a record or an index, in order.</summary>
-    /// <param name="store">Its replica is read as it is.</param>
-    /// <param name="range">Where to look.</param>
-    /// <param name="maxReads">The search ends after so many reads, and is then not complete.</param>
+    /// <summary>
+    /// Returns the names of the maps that have a record or an index, in order, and whether the search was complete.
+    /// </summary>
+    /// <param name="store">The store, which is read locally.</param>
+    /// <param name="range">The keys to search.</param>
+    /// <param name="maxReads">The number of reads after which the search ends as incomplete.</param>
     /// <param name="token">Stops the search.</param>
     public static async Task<(List<string> Names, bool IsComplete)> FindAsync(
         ILoomStore store,
@@ -56,7 +58,10 @@ internal static class MapSearch
         return ([.. names], false);
     }
 
-    /// <summary>The id of a job may contain <c>/r/</c>, too.</summary>
+    /// <summary>
+    /// Returns whether this is the name of a map. The keys of jobs are excluded, because a job's id may contain
+    /// <c>/r/</c> as the key of a record does.
+    /// </summary>
     private static bool IsMap(ReadOnlyMemory<byte> name) => IsName(name) && !IsOfJobs(name);
 
     private static bool IsOfJobs(ReadOnlyMemory<byte> key) => key.Span.StartsWith(JobRange.Start.Span);

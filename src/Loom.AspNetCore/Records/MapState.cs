@@ -3,16 +3,16 @@ using Loom.Store.Model;
 namespace Loom.AspNetCore.Records;
 
 /// <summary>An index, and the records that the application has not indexed in it yet.</summary>
-/// <param name="Stored">Its definition and state.</param>
-/// <param name="Pending">The first pending marks, and their number.</param>
+/// <param name="Stored">The definition and state of the index.</param>
+/// <param name="Pending">The first of the keys that mark records as pending, and their total number.</param>
 internal sealed record IndexStatus(StoredIndex Stored, RangeResult Pending);
 
-/// <summary>A map and its indexes at one revision, without the values of its records.</summary>
-/// <param name="Keys">The map.</param>
+/// <summary>The state of a map and its indexes at one revision, without the values of its records.</summary>
+/// <param name="Keys">The layout of the map's keys, which has its name.</param>
 /// <param name="Revision">The revision that was read.</param>
-/// <param name="Records">How many records it has.</param>
-/// <param name="Processes">How many running processes have declared it in their host.</param>
-/// <param name="Indexes">Its indexes, in the order of their names.</param>
+/// <param name="Records">How many records the map has.</param>
+/// <param name="Processes">How many running processes have declared the map in their host.</param>
+/// <param name="Indexes">The map's indexes, in the order of their names.</param>
 internal sealed record MapState(
     MapKeys Keys,
     Revision Revision,
@@ -21,7 +21,7 @@ internal sealed record MapState(
     IReadOnlyList<IndexStatus> Indexes
 )
 {
-    /// <summary>So many pending records of an index are named.</summary>
+    /// <summary>The max number of pending records that are listed for one index.</summary>
     private const int MaxPendingKeys = 20;
 
     public static async Task<MapState> ReadAsync(

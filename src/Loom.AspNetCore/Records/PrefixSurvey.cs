@@ -12,10 +12,13 @@ internal static class PrefixSurvey
     private const int Samples = 4;
     private const int MaxDepth = 3;
 
-    /// <summary>What the store keeps with each key, in bytes.</summary>
+    /// <summary>The bytes that the store keeps for each key beside the key and the value.</summary>
     private const int RecordBytes = 65;
 
-    /// <summary>Returns null while the data is well below its quota, or if this replica cannot be read.</summary>
+    /// <summary>
+    /// Returns the largest prefix if the data takes 80 percent of its quota or more. Returns null below that, or if
+    /// this replica cannot be read.
+    /// </summary>
     public static async Task<PrefixReport?> IfNearQuotaAsync(ILoomReplica store, CancellationToken token)
     {
         LoomStatus status = store.Status;
@@ -37,12 +40,15 @@ internal static class PrefixSurvey
         }
         catch (LoomException)
         {
-            // The other findings say why, and must still be given.
+            // Do not fail the report, because its other findings say why the replica cannot be read.
             return null;
         }
     }
 
-    /// <summary>It takes a longer prefix while that still has four fifths of the bytes, as "tenants/acme/" may within "tenants/".</summary>
+    /// <summary>
+    /// Finds the prefix with the most bytes. It descends to a longer prefix as long as that still has four fifths of
+    /// the bytes, for example from "tenants/" to "tenants/acme/".
+    /// </summary>
     private static async Task<Share?> FindLargestAsync(ILoomStore store, CancellationToken token)
     {
         Share? largest = await LargestBelowAsync(store, [], token);
@@ -123,7 +129,7 @@ internal static class PrefixSurvey
 }
 
 /// <summary>The prefix under which most of the data lies.</summary>
-/// <param name="Prefix">As printable text.</param>
+/// <param name="Prefix">The prefix as printable text.</param>
 /// <param name="Keys">How many live keys it has.</param>
 /// <param name="Bytes">An estimate of what they take of the quota.</param>
 /// <param name="Users">The users without the role root that may write there.</param>

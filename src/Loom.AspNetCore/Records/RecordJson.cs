@@ -6,17 +6,20 @@ using System.Text.Unicode;
 
 namespace Loom.AspNetCore.Records;
 
-/// <summary>The JSON of a record as people read and search it.</summary>
+/// <summary>Formats the stored JSON of a record so that people can read and search it.</summary>
 internal static partial class RecordJson
 {
-    /// <summary>Deeper JSON is treated as bytes. It is far above the 64 levels that a serializer allows by default.</summary>
+    /// <summary>
+    /// The max depth of JSON. A deeper value is treated as bytes. It is far above the 64 levels that a serializer
+    /// allows by default.
+    /// </summary>
     public const int MaxDepth = 500;
 
     /// <summary>
     /// Returns the same JSON on one line, with letters in place of their escapes: <c>Zo\u00EB</c> becomes <c>Zoë</c>.
     /// It works on the text, because parsing and writing could change a number.
     /// </summary>
-    /// <returns>Null if the bytes are no JSON, as with MessagePack.</returns>
+    /// <returns>The readable JSON, or null if the bytes are not JSON, as with MessagePack.</returns>
     public static string? Readable(ReadOnlySpan<byte> value) =>
         IsJson(value) ? StringOrSpace().Replace(Encoding.UTF8.GetString(value), Rewrite) : null;
 

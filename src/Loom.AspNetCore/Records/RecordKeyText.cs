@@ -7,15 +7,18 @@ using Loom.Store.Records;
 namespace Loom.AspNetCore.Records;
 
 /// <summary>
-/// The key of a record as people write it, for <c>loom map</c> and the dashboard: <c>42</c>, <c>acme,42</c>,
-/// <c>"Doe, Ann"</c>. The node does not know the application's types, so it goes by the stored text. Each stored key has
-/// one text, and <see cref="Parse"/> turns that text back into exactly this key.
+/// Converts between the stored key of a record and the text that people write for it in <c>loom map</c> and the
+/// dashboard, such as <c>42</c>, <c>acme,42</c> or <c>"Doe, Ann"</c>.
 /// </summary>
+/// <remarks>The node does not know the application's types, so it goes by the stored form alone. Each stored key has
+/// one text, and <see cref="Parse"/> turns that text back into exactly this key. A text that a person types may have
+/// several <i>readings</i>, which are the stored keys that it could mean.</remarks>
 internal static class RecordKeyText
 {
-    /// <summary>A tuple has no more parts. The limit also bounds the number of readings of a text.</summary>
+    /// <summary>The max number of parts in a tuple key. It also bounds the number of readings of a text.</summary>
     private const int MaxParts = 7;
 
+    /// <summary>Returns the text that people see and write for a stored key.</summary>
     /// <param name="id">The stored key, without the prefix of its map.</param>
     public static string Show(ReadOnlySpan<byte> id) => Join(id, ShowPart);
 
@@ -27,8 +30,8 @@ internal static class RecordKeyText
     public static byte[] Parse(string text) => KeyWords.Join(KeyWords.Split(text).Select(word => ReadingsOf(word)[0]));
 
     /// <summary>
-    /// Returns all stored keys that a person may mean by this text. A shell removes quotes, so <c>42</c> may be a string,
-    /// and <c>Doe, Ann</c> may be one string and no tuple. The caller looks which of them exists.
+    /// Returns all stored keys that a person may mean by this text. A shell removes quotes, so <c>42</c> may be a
+    /// string, and <c>Doe, Ann</c> may be one string and no tuple. The caller looks which of them exists.
     /// </summary>
     public static List<byte[]> Readings(string text)
     {
@@ -62,11 +65,15 @@ internal static class RecordKeyText
         return ids;
     }
 
-    /// <summary>For each reading of a text, returns the range of the records whose keys begin with these whole parts.</summary>
+    /// <summary>
+    /// For each reading of a text, returns the range of the records whose keys start with these whole parts.
+    /// </summary>
     public static IEnumerable<KeyRange> RangesOf(MapKeys map, string text) =>
         Readings(text).Select(id => new KeyRange(map.Record(id), map.Record([.. id, (byte)KeyFormat.AfterSeparator])));
 
-    /// <summary>The first reading is the one that <see cref="Show"/> means.</summary>
+    /// <summary>
+    /// Returns the stored parts that one written part could mean. The first is the one that <see cref="Show"/> means.
+    /// </summary>
     private static byte[][] ReadingsOf(KeyWord word)
     {
         if (word.IsQuoted)
@@ -83,11 +90,16 @@ internal static class RecordKeyText
         return usual is null || usual == word.Text ? [word.Bytes] : [word.Bytes, KeyText.Bytes(usual)];
     }
 
-    /// <summary>Returns null unless the text is an integer in its shortest spelling. So <c>007</c> is a string.</summary>
+    /// <summary>
+    /// Returns the stored form of an integer, or null unless the text is an integer in its shortest spelling. So
+    /// <c>007</c> is a string.
+    /// </summary>
     private static string? StoredInteger(string text) =>
         KeyPartText.Parse(KeyForms.Integer, text) is { } stored && ShowInteger(stored) == text ? stored : null;
 
-    /// <summary>Returns null unless the text is exactly what a map stores for an integer.</summary>
+    /// <summary>
+    /// Returns the usual spelling of a stored integer, or null unless the text is exactly what a map stores for one.
+    /// </summary>
     private static string? ShowInteger(string stored)
     {
         bool isNegative = stored.StartsWith('-');
@@ -127,7 +139,7 @@ internal static class RecordKeyText
         return isPlain ? text : Quote(part);
     }
 
-    /// <summary>Such a character needs no quotes, neither here nor in a shell.</summary>
+    /// <summary>Returns whether a character needs no quotes, either in a key's text or in a shell.</summary>
     private static bool IsPlain(char letter) =>
         char.IsLetterOrDigit(letter) || letter is '-' or '_' or '.' or ':' or '/' or '@' or '+' or '=';
 
@@ -155,7 +167,10 @@ internal static class RecordKeyText
         return text.Append('"').ToString();
     }
 
-    /// <summary>An invisible character would let one key look like another, or break the line.</summary>
+    /// <summary>
+    /// Returns whether a character may be shown as it is. An invisible one would let one key look like another, or
+    /// break the line.
+    /// </summary>
     private static bool IsVisible(Rune letter) =>
         Rune.GetUnicodeCategory(letter)
             is not (

@@ -6,12 +6,19 @@ using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
-/// <summary>Reads why one attempt failed. It must never call a write "not applied" that a server may have taken.</summary>
+/// <summary>
+/// Turns the failure of one gRPC attempt into a <see cref="LoomException"/> with a code and an outcome. It must never
+/// report "not applied" for a write that a server may have received, because a retry could then apply the write twice.
+/// </summary>
 internal static class AttemptFailure
 {
-    /// <param name="exception">An <see cref="RpcException"/>, or what a closed channel throws.</param>
-    /// <param name="server">Where the attempt went.</param>
-    /// <param name="wasBegun">The channel had taken the call.</param>
+    /// <summary>
+    /// Returns the error of a failed attempt, whose outcome says whether a write may have been applied.
+    /// </summary>
+    /// <param name="exception">An <see cref="RpcException"/>, or the exception that a closed channel throws.</param>
+    /// <param name="server">The server that the attempt went to.</param>
+    /// <param name="wasBegun">True if the channel had accepted the call, so that the request may have been
+    /// sent.</param>
     public static LoomException Of(Exception exception, ServerConnection server, bool wasBegun)
     {
         if (exception is not RpcException failure)
@@ -36,7 +43,10 @@ internal static class AttemptFailure
             : new OutcomeUnknownException(LoomErrorCode.NoQuorum, text, failure);
     }
 
-    /// <summary>The reason lies in this server or in this moment, and not in the request.</summary>
+    /// <summary>
+    /// Returns whether a retry may succeed, because the cause lies in this server or in this moment, and not in the
+    /// request.
+    /// </summary>
     public static bool MayPass(LoomException error) =>
         error.Code
             is LoomErrorCode.NoQuorum
@@ -47,7 +57,10 @@ internal static class AttemptFailure
                 or LoomErrorCode.MemberFailed
                 or LoomErrorCode.Corruption;
 
-    /// <summary>The server stops or was removed, or the connection to it has broken, or the client has closed that.</summary>
+    /// <summary>
+    /// Returns whether the error means that the server is stopping or was removed, or that the connection to it has
+    /// broken or was closed by the client.
+    /// </summary>
     public static bool IsServerGone(LoomException error) =>
         error.Code == LoomErrorCode.Stopped
         || error.InnerException
@@ -55,7 +68,11 @@ internal static class AttemptFailure
                 or RpcException { Status.DebugException: not null }
                 or RpcException { StatusCode: StatusCode.Cancelled };
 
-    /// <summary>A response without the store's trailers, as etcd gives it. Only some statuses say that nothing was applied.</summary>
+    /// <summary>
+    /// Interprets a failure that lacks Loom's error trailers, such as a response of etcd. Only some statuses prove that
+    /// nothing was applied.
+    /// </summary>
+    /// <returns>The error, or null if the status is not one that this method knows.</returns>
     private static LoomException? RefusalOf(RpcException failure)
     {
         return failure.Status switch
@@ -82,7 +99,10 @@ internal static class AttemptFailure
         LoomException Refusal(LoomErrorCode code) => new(code, failure.Status.Detail, WriteOutcome.NotApplied, failure);
     }
 
-    /// <summary>The server refuses these before it reads the request, in gRPC's words.</summary>
+    /// <summary>
+    /// Returns the error if the server was overloaded or the request too large, and null otherwise. The server refuses
+    /// such a request before it reads it, so the reason is only in the text of the gRPC status.
+    /// </summary>
     private static LoomException? LimitOf(RpcException failure) =>
         failure.Status switch
         {

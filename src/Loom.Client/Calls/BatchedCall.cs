@@ -3,7 +3,9 @@ using Loom.Client.Protos;
 
 namespace Loom.Client.Calls;
 
-/// <summary>One attempt of a call inside a <see cref="CallBatch"/>. Its caller disposes of it when it stops waiting.</summary>
+/// <summary>
+/// One attempt of a call inside a <see cref="CallBatch"/>. Its caller disposes of it when it stops waiting.
+/// </summary>
 internal sealed class BatchedCall(CallBatch batch, BatchItem item) : IThreadPoolWorkItem, IDisposable
 {
     private readonly TaskCompletionSource<IMessage?> completion = new();
@@ -13,8 +15,8 @@ internal sealed class BatchedCall(CallBatch batch, BatchItem item) : IThreadPool
     public BatchItem Item => item;
 
     /// <summary>
-    /// The response, or null if the caller must send its request alone. In that case the batch has applied nothing of it.
-    /// The task fails as a call that was sent alone would fail.
+    /// Completes with the response, or with null if the caller must send its request alone. In that case the batch has
+    /// applied nothing of the request. The task fails as a call that was sent alone would fail.
     /// </summary>
     public Task<IMessage?> Response => completion.Task;
 
@@ -22,9 +24,9 @@ internal sealed class BatchedCall(CallBatch batch, BatchItem item) : IThreadPool
     public bool HasEnded { get; set; }
 
     /// <summary>
-    /// Resumes the caller in a work item of its own, so that its code cannot hold up the other callers. The item goes to
-    /// the pool's global queue, which keeps its order. So all callers of one response run before the next batch is sent,
-    /// and their next calls share a request again.
+    /// Resumes the caller in a work item of its own, so that its code cannot hold up the other callers. The item goes
+    /// to the pool's global queue, which keeps its order. So all callers of one response run before the next batch is
+    /// sent, and their next calls share a request again.
     /// </summary>
     public void Resume(IMessage? result, Exception? failure)
     {

@@ -8,15 +8,18 @@ using Loom.Client.Translation;
 namespace Loom.Client.Calls;
 
 /// <summary>
-/// One request that carries attempts of several calls (P8). It collects calls until it is sent, and then gives each its
-/// result as that arrives. It repeats nothing and has no timeout, because each caller does both for itself.
+/// One gRPC request that carries attempts of several calls (rule P8). It collects calls until it is sent, and then
+/// hands each call its result as that arrives. It has no retries and no timeout, because each caller has its own.
 /// </summary>
-/// <param name="server">Where the request goes.</param>
-/// <param name="history">The history in which all its calls began.</param>
-/// <param name="login">The credentials of all its calls.</param>
+/// <param name="server">The server that the request goes to.</param>
+/// <param name="history">The history in which all its calls started.</param>
+/// <param name="login">The headers with the credentials that all its calls share.</param>
 internal sealed class CallBatch(ServerConnection server, ClientHistory history, Metadata login)
 {
-    /// <summary>The limit for all requests together. It is far below the smallest limit of a server for a message.</summary>
+    /// <summary>
+    /// The max size of all requests in a batch together. It is far below the smallest message limit that a server can
+    /// have.
+    /// </summary>
     public const int MaxBytes = 64 << 10;
 
     private readonly Lock gate = new();
@@ -26,7 +29,9 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     private bool isClosed;
     private AsyncServerStreamingCall<BatchResponse>? stream;
 
-    /// <summary>Adds a call whose request has <paramref name="size"/> bytes. Returns null if the batch is full or was sent.</summary>
+    /// <summary>
+    /// Adds a call whose request has <paramref name="size"/> bytes. Returns null if the batch is full or was sent.
+    /// </summary>
     public BatchedCall? TryAdd(BatchItem item, int size)
     {
         lock (gate)
@@ -44,7 +49,10 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
         }
     }
 
-    /// <summary>The caller of this call waits no longer. If no other caller waits either, the request is cancelled.</summary>
+    /// <summary>
+    /// Records that the caller of this call has stopped waiting. If no other caller waits either, the request is
+    /// cancelled.
+    /// </summary>
     public void Leave(BatchedCall call)
     {
         AsyncServerStreamingCall<BatchResponse>? abandoned;
@@ -56,7 +64,9 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
         abandoned?.Dispose();
     }
 
-    /// <summary>Sends the calls whose callers still wait, and ends each of them. The task never fails.</summary>
+    /// <summary>
+    /// Sends the calls whose callers still wait, and completes each of them. The returned task never fails.
+    /// </summary>
     [SuppressMessage("Design", "CA1031", Justification = "The callers get the error.")]
     public async Task SendAsync()
     {
@@ -94,7 +104,7 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     {
         BatchRequest request = new() { Calls = { sent.Select(static call => call.Item) } };
 
-        // The position is the newest one now, so it covers what each of the callers has seen (H1).
+        // The headers carry the newest position at this moment, which covers what each caller has seen (rule H1).
         using AsyncServerStreamingCall<BatchResponse> begun = server.Data.Batch(
             request,
             CallHeaders.Of(login, history, server)
@@ -126,8 +136,8 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     }
 
     /// <summary>
-    /// Returns the error for the calls that have no result yet, or null if the server has started none of them. The reason
-    /// may then lie in the batch, for example in its size, so each call must get a response of its own.
+    /// Returns the error for the calls that have no result yet, or null if the server has started none of them. The
+    /// reason may then lie in the batch, for example in its size, so each call must get a response of its own.
     /// </summary>
     private Exception? FailureOf(Exception exception)
     {

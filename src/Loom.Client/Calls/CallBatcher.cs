@@ -8,10 +8,12 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.Client.Calls;
 
 /// <summary>
-/// Lets small calls that start at the same moment share a request, because a request of gRPC costs more CPU than the
-/// store's work for such a call (P8). A batch waits for no timer and for no other request. It is sent by a work item of
-/// the thread pool, so it collects only the calls that are made while the pool is busy with earlier items.
+/// Lets small calls that start at the same moment share a request, because a gRPC request costs more CPU than the
+/// store's work for such a call (rule P8).
 /// </summary>
+/// <remarks>A batch waits for no timer and for no other request. A work item of the thread pool sends it, so it
+/// collects only the calls that are made while the pool is busy with earlier items. Batches therefore grow exactly when
+/// CPU is scarce.</remarks>
 internal sealed class CallBatcher
 {
     private const int MaxCallBytes = CallBatch.MaxBytes / 4;
@@ -25,12 +27,15 @@ internal sealed class CallBatcher
     public Action<Action> Schedule { get; set; } =
         static send => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), send, preferLocal: false);
 
-    /// <summary>Adds the request of a call to a batch. Returns null if the caller must send it alone.</summary>
-    /// <param name="server">Where it goes. The caller is already counted among its calls.</param>
-    /// <param name="history">The history in which the call began.</param>
-    /// <param name="login">The caller's credentials.</param>
+    /// <summary>
+    /// Adds the request of a call to a batch. Returns null if the caller must send the request alone.
+    /// </summary>
+    /// <param name="server">The server to call. Its <see cref="ServerConnection.CallsUnderWay"/> already counts this
+    /// call.</param>
+    /// <param name="history">The history in which the call started.</param>
+    /// <param name="login">The headers with the caller's credentials.</param>
     /// <param name="request">A request of any service.</param>
-    /// <param name="size">Its size in bytes.</param>
+    /// <param name="size">The size of the request in bytes.</param>
     public BatchedCall? TryAdd(
         ServerConnection server,
         ClientHistory history,
@@ -69,7 +74,10 @@ internal sealed class CallBatcher
         return first;
     }
 
-    /// <summary>Returns null for a request whose response may be large. The server would only ask to send that one alone.</summary>
+    /// <summary>
+    /// Wraps a request as an item of a batch, or returns null if it is not a small read or a write in a session. A
+    /// request whose response may be large is left out, because the server would only ask the client to send it alone.
+    /// </summary>
     private static BatchItem? ItemOf(IMessage? request) =>
         request switch
         {
@@ -103,6 +111,8 @@ internal sealed class CallBatcher
         _ = batch.SendAsync();
     }
 
-    /// <summary>What the headers of a request say. Only calls that agree in all of it can share one.</summary>
+    /// <summary>
+    /// The server of a request and what its headers say. Only calls that agree in all three can share a batch.
+    /// </summary>
     private readonly record struct Route(ServerConnection Server, ClientHistory History, string? Token);
 }

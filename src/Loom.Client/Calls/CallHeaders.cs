@@ -5,7 +5,10 @@ using Loom.Client.Translation;
 
 namespace Loom.Client.Calls;
 
-/// <summary>The headers of a request: who calls, which cluster the client means, and what it has seen of that (H1).</summary>
+/// <summary>
+/// Builds the headers of a request: the caller's token, the id of the cluster that the client expects, and the newest
+/// log position that it has seen there. The position lets a server notice that the cluster has lost data (rule H1).
+/// </summary>
 internal static class CallHeaders
 {
     public static Metadata Of(Metadata login, ClientHistory history, ServerConnection server)

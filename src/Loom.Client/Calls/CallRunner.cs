@@ -6,14 +6,23 @@ using Loom.Client.Translation;
 
 namespace Loom.Client.Calls;
 
-/// <summary>Begins one attempt of a unary RPC, of any service.</summary>
+/// <summary>Starts one attempt of a unary RPC, of any service.</summary>
 internal delegate AsyncUnaryCall<TResponse> Rpc<in TRequest, TResponse>(
     ServerConnection server,
     TRequest request,
     CallOptions options
 );
 
-/// <summary>Sends a request to the chosen server. It repeats it, there or at the next, as far as that is safe and time is left.</summary>
+/// <summary>
+/// The retry loop of the client. It sends a request to the current server, and retries it there or at the next server,
+/// as long as a retry is safe and the call has time left.
+/// </summary>
+/// <remarks>
+/// <para>A failed attempt often does not tell whether the server has applied a write. <see cref="CallKind"/> says
+/// whether a retry is safe all the same, and <see cref="ClientCall"/> remembers the doubt over all attempts.</para>
+/// <para>Retries at the same server back off from 20 to 500 ms. A retry at another server starts at once, and so does
+/// one after a new login.</para>
+/// </remarks>
 internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
 {
     private const int MaxLogins = 3;
@@ -22,10 +31,13 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
-    // The client's own timer must come first: it knows the outcome of all attempts.
+    // The client's own timeout must fire before the gRPC deadline, because only it knows the outcome of all attempts.
     private static readonly TimeSpan DeadlineMargin = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The <see cref="ClientCall.MayRetry"/> of later calls. A short command reports a lost quorum at once.</summary>
+    /// <summary>
+    /// Whether calls that start from now on retry transient failures (<see cref="ClientCall.MayRetry"/>). A short
+    /// command of <c>loom</c> turns this off, so that it reports a lost quorum at once.
+    /// </summary>
     public bool MayRetry { get; set; } = true;
 
     public CallBatcher Batcher { get; } = new();
@@ -37,7 +49,10 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         ClientHistory? history = null
     ) => new(kind, history ?? servers.History, timeout ?? settings.RequestTimeout, token) { MayRetry = MayRetry };
 
-    /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
+    /// <summary>
+    /// Runs a unary call with all its retries, and returns the response of the attempt that succeeded.
+    /// </summary>
+    /// <exception cref="LoomException">The call has failed. The outcome of the error covers all attempts.</exception>
     public async ValueTask<TResponse> RunAsync<TRequest, TResponse>(
         ClientCall call,
         Credentials caller,
@@ -56,8 +71,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                 int size = request?.CalculateSize() ?? 0;
                 using ServerConnection.Waiter waiter = server.Wait(size, mustFinish: call.Kind == CallKind.PlainWrite);
 
-                // A repeat goes alone, so that a call which breaks its batch cannot break the next one too. A command
-                // sends a deadline, which would hold for the whole batch.
+                // A retry goes alone, so that a call which breaks its batch cannot break the next one too. So does a
+                // call of the command line, because it sends a deadline, which would hold for the whole batch.
                 bool mayShare = failures == 0 && !settings.IsForCommand;
                 using BatchedCall? batched = mayShare
                     ? Batcher.TryAdd(server, call.History, login, request, size)
@@ -93,7 +108,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
 
             if (AttemptFailure.IsServerGone(error))
             {
-                // Also where this call ends here: the next one must find another server.
+                // Check the server even if this call ends here, because the next call must find another server.
                 server.Check();
             }
 
@@ -114,7 +129,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         }
     }
 
-    /// <summary>The server and the headers for the next attempt.</summary>
+    /// <summary>Waits for a server and a login, and returns the server and the headers for the next attempt.</summary>
     public async ValueTask<(ServerConnection Server, Metadata Headers)> PrepareAsync(
         ClientCall call,
         Credentials caller
@@ -124,8 +139,11 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         return (server, CallHeaders.Of(login, call.History, server));
     }
 
-    /// <summary>Returns when the next attempt may begin: at once if the client has another server by now.</summary>
-    /// <exception cref="LoomException">No further attempt would help, or the time is over.</exception>
+    /// <summary>
+    /// Decides whether a failed attempt is retried, and waits out the backoff. It returns at once if the client has
+    /// another server by now.
+    /// </summary>
+    /// <exception cref="LoomException">No further attempt would help, or the call has timed out.</exception>
     public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
     {
         if (
@@ -146,7 +164,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         // The client may have closed the connection itself, for a better one to the same endpoint.
         bool hasOther = settings.Endpoints.Length > 1 || (servers.Server is { } next && next != server);
 
-        // A caller can back off from an overload only if it is told. A write in doubt needs its outcome more.
+        // An overload is reported and not retried, because a caller can back off only if it is told. The exception is a
+        // write in doubt, for which it matters more to learn the outcome.
         if (
             !(call.MayRetry || (hasOther && AttemptFailure.IsServerGone(error)))
             || !(AttemptFailure.MayPass(error) || (call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
@@ -155,7 +174,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             throw call.Fail(error);
         }
 
-        // A server whose whole state is wrong is not ready by now. One that is ready has asked all members for the value.
+        // A server whose whole state is corrupt would not be ready by now. A server that is ready has already asked all
+        // members for the damaged value, so more retries would not help.
         if (
             error.Code == LoomErrorCode.Corruption
             && failures >= CorruptionRetries
@@ -210,13 +230,17 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     }
 
     /// <summary>
-    /// The client keeps the time itself, because a deadline costs the server a timer for each call. Only a command sends
-    /// one: it may call a member before the cluster has formed, and that member then refuses while the command listens.
+    /// Returns the gRPC deadline of an attempt, which is usually null: the client keeps the time itself, because a
+    /// deadline costs the server a timer for each call. Only the command line sends one. It may call a member before
+    /// the cluster has formed, and the deadline lets that member refuse while the command is still waiting.
     /// </summary>
     private DateTime? DeadlineOf(ClientCall call) =>
         settings.IsForCommand ? DateTime.UtcNow + call.Left + DeadlineMargin : null;
 
-    /// <summary>A response of a history that the client has left must not pass for one of the next.</summary>
+    /// <summary>
+    /// Throws if the client has left the call's history meanwhile, for example after a restore. A response from the old
+    /// history must not be mistaken for one from the new history.
+    /// </summary>
     private static void ThrowIfHistoryEnded(ClientCall call)
     {
         if (call.History.HasEnded)
@@ -228,7 +252,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
 
     private static Exception GiveUp(ClientCall call, ServerConnection server, Task? response)
     {
-        // The attempt fails when it is disposed of, and no caller reads that.
+        // The attempt fails when it is disposed of. Observe its exception here, because no caller will.
         _ = response?.ContinueWith(static ended => ended.Exception, TaskScheduler.Default);
         call.Doubt();
         if (call.Token.IsCancellationRequested)

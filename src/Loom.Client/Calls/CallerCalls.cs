@@ -6,10 +6,15 @@ using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
-/// <summary>The calls of one identity on a client.</summary>
-/// <param name="core">The client.</param>
-/// <param name="credentials">Who calls.</param>
-/// <param name="isView">It does not own the client, so a call after the end is no mistake of its caller.</param>
+/// <summary>
+/// Makes the reads, writes and other calls of one identity. It adds the identity's credentials, and keeps the client's
+/// newest seen revision up to date, so that later reads never go back.
+/// </summary>
+/// <param name="core">The state that all identities of the client share.</param>
+/// <param name="credentials">The credentials of this identity.</param>
+/// <param name="isView">True for a view from <see cref="LoomClient.As"/>. A view does not own the client, so a call
+/// after the client was disposed of is not its caller's mistake, and throws no
+/// <see cref="ObjectDisposedException"/>.</param>
 internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool isView)
 {
     public ClientCore Core => core;
@@ -18,7 +23,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
 
     public bool IsView => isView;
 
-    /// <summary>Any unary RPC outside of the session.</summary>
+    /// <summary>Runs any unary RPC that does not use the client's write session.</summary>
     public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         CallKind kind,
         TRequest request,
@@ -27,7 +32,10 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
     )
         where TRequest : IMessage => core.Runner.RunAsync(Begin(kind, token), credentials, request, rpc);
 
-    /// <summary>An RPC of an operator. Its request is small. Without a timeout it has the client's.</summary>
+    /// <summary>
+    /// Runs an administrative RPC, whose request is small. If <paramref name="timeout"/> is null, the client's request
+    /// timeout applies.
+    /// </summary>
     public ValueTask<TResponse> CallAsync<TResponse>(
         CallKind kind,
         Func<ServerConnection, CallOptions, AsyncUnaryCall<TResponse>> rpc,
@@ -41,7 +49,10 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             (server, _, options) => rpc(server, options)
         );
 
-    /// <summary>Without a history, the call belongs to the present one.</summary>
+    /// <summary>
+    /// Starts a call and its timeout. If <paramref name="history"/> is null, the call belongs to the client's current
+    /// history.
+    /// </summary>
     public ClientCall Begin(CallKind kind, CancellationToken token, StoreHistory? history = null)
     {
         ThrowIfDisposed();
@@ -68,7 +79,10 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         return await ReadNowAsync(Begin(CallKind.Read, token, history), request, consistency).ConfigureAwait(false);
     }
 
-    /// <summary>Asks for the revision after which a watch begins. Later reads and writes of the client wait for it.</summary>
+    /// <summary>
+    /// Asks the server for the revision after which a new watch starts. Later reads and writes of the client wait for
+    /// the response, so that the watch cannot miss a change that they make or see.
+    /// </summary>
     public Task<Revision> BeginWatchAsync(ClientHistory history, CancellationToken token)
     {
         Task<Revision> now = AskAsync();
@@ -84,7 +98,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             );
     }
 
-    /// <summary>Notes the revision of a response of etcd's API.</summary>
+    /// <summary>Records the revision of a response as seen by the client, and returns it.</summary>
     public Revision See(long revision)
     {
         core.Seen.Raise(revision);

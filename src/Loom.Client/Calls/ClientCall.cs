@@ -3,55 +3,79 @@ using Loom.Client.Connections;
 
 namespace Loom.Client.Calls;
 
-/// <summary>What a repeat of a request would do.</summary>
+/// <summary>Classifies a call by whether it is safe to retry.</summary>
 internal enum CallKind
 {
-    /// <summary>No harm.</summary>
+    /// <summary>A read, which is always safe to retry.</summary>
     Read,
 
-    /// <summary>As a read, and it needs no login: a refused login must not end a lease.</summary>
+    /// <summary>
+    /// A lease renewal. It is retried like a read, and needs no login, because a refused login must not let a lease
+    /// expire.
+    /// </summary>
     Renewal,
 
-    /// <summary>Nothing: the session knows its number.</summary>
+    /// <summary>
+    /// A write with a sequence number in the client's session. A retry is safe, because the cluster applies each number
+    /// once.
+    /// </summary>
     SessionWrite,
 
-    /// <summary>It might apply twice. So it is repeated only where the server has not applied it.</summary>
+    /// <summary>
+    /// A write outside the session. It could apply twice, so it is retried only if it was certainly not applied.
+    /// </summary>
     PlainWrite,
 }
 
-/// <summary>One call of the application with all its attempts: its time, and what is known of its outcome.</summary>
+/// <summary>
+/// The state of one call of the application over all its attempts: the time that is left, and what is known of its
+/// outcome. It also builds the errors of the call.
+/// </summary>
+/// <remarks>A write is <i>in doubt</i> from the first attempt whose outcome is unknown. From then on each error reports
+/// an unknown outcome, even if a later attempt was plainly refused (rule P6).</remarks>
 internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan timeout, CancellationToken token)
 {
     private readonly long began = Stopwatch.GetTimestamp();
 
     public CallKind Kind => kind;
 
-    /// <summary>No attempt goes to another one (H3).</summary>
+    /// <summary>The history in which the call started. No attempt is sent to another history (rule H3).</summary>
     public ClientHistory History => history;
 
     public CancellationToken Token => token;
 
-    /// <summary>An attempt of this write may have been applied. No later refusal changes that; only the session can.</summary>
+    /// <summary>
+    /// True if an attempt of this write may have been applied. A later refusal does not clear it; only the outcome that
+    /// the session has recorded does.
+    /// </summary>
     public bool IsInDoubt { get; set; }
 
-    /// <summary>Why the newest attempt failed.</summary>
+    /// <summary>The error of the newest failed attempt, or null if none has failed.</summary>
     public LoomException? Cause { get; set; }
 
-    /// <summary>False: a failure that may pass ends the call, too. The call still leaves a server that is gone.</summary>
+    /// <summary>
+    /// Whether transient failures are retried. If false they end the call, except that the call still moves on from a
+    /// server that is gone.
+    /// </summary>
     public bool MayRetry { get; init; } = true;
 
     public TimeSpan Left => timeout - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     private bool IsWrite => kind is CallKind.SessionWrite or CallKind.PlainWrite;
 
-    /// <summary>A call that this one needs first, within its time.</summary>
+    /// <summary>
+    /// Creates a call that must run before this one, such as a login. It shares this call's remaining time and token.
+    /// </summary>
     public ClientCall Step() => new(CallKind.Read, history, Left, token) { MayRetry = MayRetry };
 
-    /// <summary>The server may have got the request, and its response is lost.</summary>
+    /// <summary>
+    /// Marks a write as in doubt, because the server may have received the request and the response is lost. It does
+    /// nothing for a read.
+    /// </summary>
     public void Doubt() => IsInDoubt |= IsWrite;
 
-    /// <summary>Waits for a task that never fails, at most so long.</summary>
-    /// <exception cref="LoomException">The time of the call is over.</exception>
+    /// <summary>Waits for a task that never fails, for at most <paramref name="most"/> if that is given.</summary>
+    /// <exception cref="LoomException">The call has timed out, or its history has ended.</exception>
     /// <exception cref="OperationCanceledException">The caller has cancelled.</exception>
     public async ValueTask WaitAsync(Task task, TimeSpan? most = null)
     {
@@ -64,7 +88,10 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
         } while (most is null && !task.IsCompleted);
     }
 
-    /// <summary>Takes one place of a semaphore, with the errors of <see cref="WaitAsync"/>.</summary>
+    /// <summary>
+    /// Enters a semaphore within the call's time. It reports a timeout or a cancellation as <see cref="WaitAsync"/>
+    /// does.
+    /// </summary>
     public async ValueTask EnterAsync(SemaphoreSlim places)
     {
         try
@@ -98,7 +125,10 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
         }
     }
 
-    /// <summary>The error for the caller. A refusal of one attempt says nothing of an earlier one that is in doubt.</summary>
+    /// <summary>
+    /// Returns the error that the caller gets for a failed last attempt. If an earlier attempt is in doubt, the outcome
+    /// becomes unknown, because the refusal of one attempt says nothing about an earlier one.
+    /// </summary>
     public LoomException Fail(LoomException error) =>
         IsInDoubt && error.Outcome != WriteOutcome.Unknown
             ? new OutcomeUnknownException(
@@ -124,7 +154,10 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
             token
         );
 
-    /// <summary>The code may pass, unless a value is lost. To the layers above, Stopped would mean the end of this client.</summary>
+    /// <summary>
+    /// Returns the error for a call that has run out of time. Its code is a transient one, unless a stored value is
+    /// corrupt. It is never Stopped, which the layers above would take for the end of this client.
+    /// </summary>
     public LoomException TimedOut()
     {
         LoomErrorCode code = Cause switch
@@ -147,8 +180,9 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     }
 
     /// <summary>
-    /// Only these codes come with an unknown outcome on a replica. A caller takes any other for a refusal, and may write
-    /// again: in smaller parts, after a pause, or in another way.
+    /// Returns the code to report for a write in doubt. It is one of the codes that also come with an unknown outcome
+    /// on a replica. A caller would take any other code for a refusal, and might write again: in smaller parts, after a
+    /// pause, or in another way.
     /// </summary>
     private static LoomErrorCode CodeInDoubt(LoomErrorCode last) =>
         last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.MemberFailed or LoomErrorCode.NewEpoch

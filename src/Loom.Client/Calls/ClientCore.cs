@@ -6,7 +6,10 @@ using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
-/// <summary>What all views of one client share: the server, the session, and the newest revision that it has seen.</summary>
+/// <summary>
+/// Holds what a client and all its views (<see cref="LoomClient.As"/>) share: the current server, the write session,
+/// and the newest revision that the client has seen.
+/// </summary>
 internal sealed class ClientCore : IAsyncDisposable
 {
     public ClientCore(ClientSettings settings)

@@ -5,7 +5,11 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
 
-/// <summary>Who calls: a user with a password, a token, or neither. A certificate belongs to the connection.</summary>
+/// <summary>
+/// The identity of a caller: a user with a password, a token, or neither. With a password it logs in at the first call,
+/// and again when the server refuses the token. A client certificate is not kept here, because it belongs to the
+/// connection.
+/// </summary>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -17,15 +21,18 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     private Metadata? headers;
     private string? borrowed;
 
-    /// <summary>A server without a quorum may give a token that counts only there. One without data needs none.</summary>
+    /// <summary>
+    /// Whether the caller accepts a token that is valid only on the server that issued it, which a server without a
+    /// quorum can give. If true, the caller also calls a server that has no data yet without logging in.
+    /// </summary>
     public bool AllowsLocalLogin { get; init; }
 
     public bool HasPassword => password is not null;
 
-    /// <summary>The token that was given.</summary>
+    /// <summary>The token that was passed to the constructor, or null. It is not the token of a login.</summary>
     public string? Token => token;
 
-    /// <summary>What each call carries. Null: <see cref="LogInAsync"/> must come first.</summary>
+    /// <summary>The headers that each call carries, or null if <see cref="LogInAsync"/> must be called first.</summary>
     public Metadata? Headers => Volatile.Read(ref headers);
 
     public static ValueTask<Wire.AuthenticateResponse> AuthenticateAsync(
@@ -48,11 +55,17 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
                 )
         );
 
-    /// <summary>The same caller for another client. That client tries this one's token first, which saves a login.</summary>
+    /// <summary>
+    /// Returns a copy of these credentials for another client. That client tries the current token first, which saves a
+    /// login.
+    /// </summary>
     public Credentials Lend() =>
         new(token, user, password) { AllowsLocalLogin = AllowsLocalLogin, borrowed = Headers?.GetValue("token") };
 
-    /// <summary>One caller at a time logs in, because a password costs the server tens of milliseconds.</summary>
+    /// <summary>
+    /// Returns the headers for a call, and logs in first if that is needed. Only one call at a time logs in, because
+    /// checking a password costs the server tens of milliseconds.
+    /// </summary>
     public async ValueTask<Metadata> LogInAsync(CallRunner runner, ClientCall call)
     {
         string? known = token ?? borrowed;
@@ -89,7 +102,7 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         }
         catch (LoomException refusal)
         {
-            // A login whose response is lost says nothing of the write that it comes before.
+            // If the response to the login is lost, the write that waits for the login has still not been sent.
             throw call.Fail(
                 refusal.Outcome == WriteOutcome.Unknown
                     ? new LoomException(refusal.Code, refusal.Text, WriteOutcome.NotApplied, refusal.InnerException)
@@ -106,10 +119,13 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         }
     }
 
-    /// <summary>True: a new login may help against this refusal, and the next attempt makes one.</summary>
+    /// <summary>
+    /// Returns whether a new login may help against this refusal. If so, it drops the token that was refused, so that
+    /// the next attempt logs in.
+    /// </summary>
     public bool Renew(Metadata used, LoomErrorCode refusal)
     {
-        // A server that is cut off cannot check a token that another one gave.
+        // A server that is cut off cannot check a token that another server has issued.
         bool mayHelp =
             refusal is LoomErrorCode.InvalidToken or LoomErrorCode.AuthenticationRequired
             || (refusal == LoomErrorCode.NoQuorum && borrowed is not null);

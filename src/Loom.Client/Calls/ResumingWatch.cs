@@ -7,14 +7,13 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
 
-/// <summary>
-/// One watch over any number of servers. Each message says through which revision the watch is complete, and the next
-/// stream goes on from there. So no event is missed or repeated. Without a server it waits, as a replica does.
-/// It ends with its history, because the same revisions may name other events in the next one (H3).
-/// </summary>
-/// <param name="core">The client.</param>
-/// <param name="caller">Who watches.</param>
-/// <param name="request">With a first revision.</param>
+/// <summary>A watch that survives the loss of its server, and misses or repeats no event.</summary>
+/// <remarks>Each message says through which revision the watch is complete, and the stream at the next server resumes
+/// from there. While there is no server the watch waits, as it does on a replica. It ends with its history, because
+/// after a restore the same revisions may name other events (rule H3).</remarks>
+/// <param name="core">The shared state of the client.</param>
+/// <param name="caller">The credentials of the watcher.</param>
+/// <param name="request">What to watch. It must have a start revision.</param>
 internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.WatchCreateRequest request)
 {
     private const int MaxLogins = 3;
@@ -22,13 +21,18 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     private readonly CallRunner runner = core.Runner;
     private long next = request.StartRevision;
 
-    /// <summary>The history that its first revision is of.</summary>
+    /// <summary>The history that the start revision belongs to.</summary>
     public ClientHistory History { get; init; } = core.Servers.History;
 
-    /// <summary>It refuses the compacted revision as its first, and a stream ends when its server has no leader.</summary>
+    /// <summary>
+    /// If true, the watch refuses to start exactly at the compacted revision, and a stream ends when its server has no
+    /// leader.
+    /// </summary>
     public bool IsStrict { get; init; }
 
-    /// <param name="showsBookmarks">Whether each bookmark beyond the first revision is delivered as an empty batch.</param>
+    /// <summary>Returns the events of the watch as batches, and hides each change of server.</summary>
+    /// <param name="showsBookmarks">Whether each bookmark (a report of progress without events) beyond the start
+    /// revision is delivered as an empty batch.</param>
     /// <param name="token">Ends the watch.</param>
     public async IAsyncEnumerable<WatchBatch> ReadAsync(
         bool showsBookmarks,
@@ -48,7 +52,10 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         }
     }
 
-    /// <summary>It never ends without an exception. The first message of each stream is a bookmark.</summary>
+    /// <summary>
+    /// Returns each message of the watch and the end of each stream, and reconnects after such an end. The first
+    /// message of each stream is a bookmark. The sequence ends only with an exception.
+    /// </summary>
     public async IAsyncEnumerable<WatchStep> FollowAsync([EnumeratorCancellation] CancellationToken token)
     {
         for (int failures = 0, logins = 0; ; failures++)
@@ -80,12 +87,16 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     }
 
     /// <summary>
-    /// A strict watch begins one revision early. Of the compacted revision, a server has only each key's last change (S2).
+    /// Returns the request for the next stream. A strict watch starts one revision early, so that the server refuses if
+    /// that one is gone: of the compacted revision itself, a server has only each key's last change (rule S2).
     /// </summary>
     private Wire.WatchCreateRequest NextRequest() =>
         new(request) { StartRevision = next > 1 && IsStrict ? next - 1 : next };
 
-    /// <summary>Removes the events that the reader has had. A message with nothing new becomes a bookmark.</summary>
+    /// <summary>
+    /// Advances the watch past a message, and removes from the message the events that the reader already has. A
+    /// message with nothing new becomes a bookmark.
+    /// </summary>
     private void Take(WatchNews news)
     {
         ThrowIfHistoryEnded();
@@ -130,7 +141,8 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
             catch (LoomException exception)
                 when (exception.IsTransient && !(IsStrict && exception.Code == LoomErrorCode.ClusterMismatch))
             {
-                // An overloaded server refuses a login at once. Another cluster may still give way to the restored one.
+                // Pause, because an overloaded server refuses a login at once. ClusterMismatch is retried too, because
+                // the wrong cluster may still be replaced by the restored one.
                 await Task.Delay(TimeSpan.FromMilliseconds(100), token).ConfigureAwait(false);
             }
         }
@@ -155,11 +167,11 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         }
         catch (LoomException last) when (AttemptFailure.MayPass(error) && last.Code != LoomErrorCode.Corruption)
         {
-            // The pause was longer than the time of a call. A watch has no such limit.
+            // The backoff took longer than the timeout of a call. A watch has no timeout, so it goes on.
         }
     }
 
-    /// <summary>The watch at one server. It ends when the client leaves that server.</summary>
+    /// <summary>The gRPC stream of the watch at one server. It ends when the client leaves that server.</summary>
     private sealed class Stream(
         ServerConnection server,
         Metadata headers,
@@ -175,14 +187,16 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         );
         private AsyncServerStreamingCall<WatchNews>? call;
 
-        /// <summary>Why it has ended.</summary>
+        /// <summary>The reason why the stream has ended.</summary>
         public LoomException Error
         {
             get => field ?? new(LoomErrorCode.NoQuorum, "The server has ended the watch.");
             private set;
         }
 
-        /// <summary>Null: it has ended.</summary>
+        /// <summary>
+        /// Returns the next message, or null if the stream has ended. <see cref="Error"/> then says why.
+        /// </summary>
         public async ValueTask<WatchNews?> NextAsync()
         {
             try

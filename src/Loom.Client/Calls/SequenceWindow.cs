@@ -4,9 +4,11 @@ using Loom.Store.Model;
 namespace Loom.Client.Calls;
 
 /// <summary>
-/// Numbers the writes of a client (P6). The floor is the lowest number that the client may still send. No number is
-/// 1,024 above it, because a session keeps no more outcomes. The numbers go on from one session to the next.
+/// Hands out the sequence numbers of a client's writes, by which the cluster recognizes a retry (rule P6).
 /// </summary>
+/// <remarks>The <i>floor</i> is the lowest number that the client may still send. A write waits if its number would be
+/// 1,024 or more above the floor, because a session keeps only that many outcomes. The numbers continue from one
+/// session to the next.</remarks>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -29,7 +31,10 @@ internal sealed class SequenceWindow
         }
     }
 
-    /// <summary>The client sends this number no more, whether it knows the outcome or not.</summary>
+    /// <summary>
+    /// Records that the client will not send this number again, whether it knows the outcome or not. The floor may then
+    /// rise.
+    /// </summary>
     public void End(long sequence)
     {
         int freed = 0;

@@ -8,9 +8,11 @@ using Loom.Store.Model;
 namespace Loom.Client.Calls;
 
 /// <summary>
-/// The writes of one client. Each has a number in the client's session, so the cluster applies it once however often
-/// it is sent (P6). The first write opens the session: a client that only reads takes none from the members.
+/// Sends the writes of one client so that each is applied at most once, however often it is retried (rule P6).
 /// </summary>
+/// <remarks>Each write has a sequence number in the client's session, and the cluster remembers the outcome for that
+/// number. The session is opened by the first write, so a client that only reads uses up none of the cluster's
+/// sessions.</remarks>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -18,10 +20,13 @@ namespace Loom.Client.Calls;
 )]
 internal sealed class SessionWrites(CallRunner runner)
 {
-    /// <summary>Beyond so many writes under way, the next is refused with Overloaded.</summary>
+    /// <summary>The max number of writes under way. One more is refused with Overloaded.</summary>
     public const int MaxWrites = 16 * 1024;
 
-    /// <summary>How often a write gets a new number because users or sessions changed under it.</summary>
+    /// <summary>
+    /// The max number of sequence numbers that one write uses. It needs a new one if its session has ended, or if the
+    /// users have changed while it was under way.
+    /// </summary>
     private const int MaxNumbers = 8;
 
     private readonly SequenceWindow window = new();
@@ -29,8 +34,10 @@ internal sealed class SessionWrites(CallRunner runner)
     private Session? current;
     private int count;
 
-    /// <summary>The response has a result.</summary>
-    /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
+    /// <summary>
+    /// Sends a write, with retries, and returns its response. A refusal is thrown, so the response always has a result.
+    /// </summary>
+    /// <exception cref="LoomException">The write has failed. The outcome of the error covers all attempts.</exception>
     public async ValueTask<WriteResponse> WriteAsync(ClientCall call, StoreWrite write, Credentials caller)
     {
         try
@@ -56,7 +63,10 @@ internal sealed class SessionWrites(CallRunner runner)
         }
     }
 
-    /// <summary>A write gets a new number only when it is certain that the old one was not applied, and never will be.</summary>
+    /// <summary>
+    /// Sends a write until its outcome is final. The write gets a new sequence number only when it is certain that the
+    /// old one was not applied, and never will be.
+    /// </summary>
     private async ValueTask<WriteResponse> SettleAsync(ClientCall call, StoreWrite write, Credentials caller)
     {
         for (int numbers = 1; ; numbers++)
@@ -108,7 +118,7 @@ internal sealed class SessionWrites(CallRunner runner)
                 return response;
             }
 
-            // Users have changed between the server's check and apply.
+            // These two codes mean that the users have changed between the server's check and apply, so try again.
             LoomErrorCode code = (LoomErrorCode)refusal.Code;
             if (
                 code is not (LoomErrorCode.AuthRevisionOld or LoomErrorCode.AuthenticationRequired)
@@ -120,7 +130,10 @@ internal sealed class SessionWrites(CallRunner runner)
         }
     }
 
-    /// <summary>Callers take turns with their own credentials, so that the bad token of one view fails no other.</summary>
+    /// <summary>
+    /// Opens a session, unless another caller has just done so. Callers try one at a time, each with its own
+    /// credentials, so that the bad token of one view does not fail the others.
+    /// </summary>
     private async ValueTask<Session> OpenAsync(ClientCall call, Credentials caller)
     {
         await call.EnterAsync(opening).ConfigureAwait(false);
@@ -148,7 +161,10 @@ internal sealed class SessionWrites(CallRunner runner)
         }
     }
 
-    /// <summary>Disks that went back may hold the session without its last writes. So each history has its own.</summary>
+    /// <summary>
+    /// Returns the open session of the call's history, or null. Each history needs its own session, because disks that
+    /// were rolled back may hold the old session without its last writes.
+    /// </summary>
     private Session? SessionOf(ClientCall call) =>
         Volatile.Read(ref current) is { } session && session.History == call.History ? session : null;
 

@@ -3,11 +3,15 @@ using Loom.Client.Protos;
 
 namespace Loom.Client.Calls;
 
-/// <summary>A message of a watch, or the end of one of its streams.</summary>
-/// <param name="Server">Where the stream is.</param>
-/// <param name="Next">Each event before this revision has come, with this step.</param>
-/// <param name="News">It has no event that came before. Null: the stream has ended.</param>
-/// <param name="Error">Why it has ended.</param>
+/// <summary>
+/// One item of <see cref="ResumingWatch.FollowAsync"/>: a message of the watch, or the end of one of its streams.
+/// </summary>
+/// <param name="Server">The server of the stream.</param>
+/// <param name="Next">The revision at which the watch continues. With this step, all earlier events were
+/// delivered.</param>
+/// <param name="News">The message, without the events that were delivered before. It is null if the stream has
+/// ended.</param>
+/// <param name="Error">The reason why the stream has ended, or null for a message.</param>
 internal readonly record struct WatchStep(
     ServerConnection Server,
     long Next,

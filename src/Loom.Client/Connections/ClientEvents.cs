@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Client.Connections;
 
-/// <summary>Log events of the client (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of the client's log events (docs/reference/logging.md). Do not change an id, because users filter by it.
+/// </summary>
 internal static class ClientEvents
 {
     public static readonly EventId ServerChosen = new(7001, nameof(ServerChosen));

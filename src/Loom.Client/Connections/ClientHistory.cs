@@ -3,12 +3,12 @@ using Loom.Store.Model;
 
 namespace Loom.Client.Connections;
 
-/// <summary>
-/// All that a client has seen of one history. Each call belongs to the history in which it began, so a late response
-/// changes nothing in the next one.
-/// </summary>
-/// <param name="number">How many histories the client has left before.</param>
-/// <param name="cluster">The cluster of this one. 0: that of the client's first server.</param>
+/// <summary>Holds what a client has seen of one history: the newest revision and the newest log position.</summary>
+/// <remarks>A history is one unbroken sequence of revisions. A new one starts when the cluster is restored or has lost
+/// writes, and the same revisions may then mean other data. Each call belongs to the history in which it started, so a
+/// late response changes nothing in the next one.</remarks>
+/// <param name="number">How many histories the client has left before this one.</param>
+/// <param name="cluster">The id of this history's cluster, or 0 for the cluster of the client's first server.</param>
 internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHistory(number)
 {
     private readonly Lock gate = new();
@@ -19,10 +19,15 @@ internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHi
 
     public SeenRevision Seen { get; } = new();
 
-    /// <summary>The newest one in any response. A server serves the client only if it has that entry (H1). Null: none.</summary>
+    /// <summary>
+    /// The newest log position in any response, or null if there was none. Each call sends it, and a server serves the
+    /// call only if it has that entry (rule H1).
+    /// </summary>
     public string? Position => position;
 
-    /// <param name="told">It ends with the index of its entry. Null or empty: the server has told none.</param>
+    /// <summary>Records the position in a response, if it is newer than <see cref="Position"/>.</summary>
+    /// <param name="told">The position, which ends with the index of its entry. It is null or empty if the server sent
+    /// none.</param>
     public void Reach(string? told)
     {
         if (

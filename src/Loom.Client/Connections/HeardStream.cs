@@ -4,7 +4,10 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Client.Connections;
 
-/// <summary>A socket that reports each read. A ping may wait behind a large response, whose bytes show life as well.</summary>
+/// <summary>
+/// A socket stream that reports each completed read. The response to a ping may wait behind a large response, so any
+/// bytes that arrive count as proof that the server is alive.
+/// </summary>
 internal sealed class HeardStream(Socket socket, Action heard) : NetworkStream(socket, ownsSocket: true)
 {
     public static async ValueTask<Stream> ConnectAsync(EndPoint address, Action heard, CancellationToken token)

@@ -2,10 +2,16 @@ using Loom.Platform;
 
 namespace Loom.Client.Connections;
 
-/// <summary>How long a client waits for the response to a ping before it looks for another server. Safe from any thread.</summary>
+/// <summary>
+/// Decides how long a client waits for the response to a ping before it looks for another server. The timeout adapts to
+/// the round trip and to earlier false alarms. This class is thread-safe.
+/// </summary>
 internal sealed class PingTimeout
 {
-    /// <summary>A server's thread pool and garbage collector hold a response up for tens of ms.</summary>
+    /// <summary>
+    /// The min timeout. It allows for a server's thread pool and garbage collector, which can delay a response by tens
+    /// of milliseconds.
+    /// </summary>
     public static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(200);
 
     public static readonly TimeSpan Longest = TimeSpan.FromSeconds(1);
@@ -13,7 +19,10 @@ internal sealed class PingTimeout
     private readonly Lock gate = new();
     private readonly FalseAlarms alarms = new();
 
-    /// <param name="roundTrip">Of the slowest recent ping to that server.</param>
+    /// <summary>
+    /// Returns the timeout for a ping: three round trips, or more after false alarms, and always from 200 ms to 1 s.
+    /// </summary>
+    /// <param name="roundTrip">The round trip of the slowest recent ping to that server.</param>
     public TimeSpan For(TimeSpan roundTrip)
     {
         lock (gate)
@@ -23,7 +32,9 @@ internal sealed class PingTimeout
         }
     }
 
-    /// <summary>A server that missed this timeout has turned out to be alive. So later pings get more time.</summary>
+    /// <summary>
+    /// Records that a server which missed this timeout has turned out to be alive, so that later pings get more time.
+    /// </summary>
     public void NoteFalseAlarm(TimeSpan timeout)
     {
         lock (gate)

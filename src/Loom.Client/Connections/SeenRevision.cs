@@ -1,8 +1,9 @@
 namespace Loom.Client.Connections;
 
 /// <summary>
-/// The newest revision in any response of one history. Each read waits for it. So a client sees its own writes and
-/// never goes back, as a replica does, also after a change of server. Records, jobs and locks rely on that.
+/// Tracks the newest revision in any response of one history. Each read asks the server to wait for that revision. So a
+/// client sees its own writes and never goes back in time, even after a change of server. A replica gives the same
+/// guarantee, and records, jobs and locks rely on it.
 /// </summary>
 internal sealed class SeenRevision
 {
@@ -13,8 +14,9 @@ internal sealed class SeenRevision
     public long Number => Volatile.Read(ref newest);
 
     /// <summary>
-    /// Completes when the watches that were opened so far have their first revision. A call that overtook one could make or
-    /// read a change that the watch then lacks. It never fails, and the timeout of a call bounds it.
+    /// Completes when the watches that were opened so far know their start revision. Reads and writes wait for it,
+    /// because a call that overtook a watch could make or read a change that the watch then misses. The task never
+    /// fails, and takes at most the timeout of a call.
     /// </summary>
     public Task WatchesBegun => watchesBegun;
 

@@ -6,10 +6,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Client.Connections;
 
-/// <summary>
-/// The one server that a client calls. A loop looks for another while this one is not ready, or is away from the
-/// client's datacenter. It leaves a server only for a better one, so a stall of the whole machine breaks no call.
-/// </summary>
+/// <summary>Chooses the one server that a client calls, and fails over when that server is no longer healthy.</summary>
+/// <remarks>
+/// <para>A background loop searches for another server while the current one is not ready, or is outside the client's
+/// datacenter. It leaves a server only for a better one, so a stall of the whole machine breaks no call.</para>
+/// <para>The client stays with its cluster. It moves to a cluster that replaces it, such as a restored one, only after
+/// its own has not served for three election timeouts. That starts a new <see cref="ClientHistory"/> (rule H2).</para>
+/// </remarks>
 internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
@@ -34,17 +37,25 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private TimeSpan homePause;
     private long? unservedSince;
 
-    /// <summary>Null: there is none that responds. Then <see cref="Start"/>, and wait for <see cref="Changed"/>.</summary>
+    /// <summary>
+    /// The current server, or null if none responds. In that case call <see cref="Start"/>, and wait for
+    /// <see cref="Changed"/>.
+    /// </summary>
     public ServerConnection? Server =>
         !isReplaced && current is { Health: >= ServerHealth.Unready } server ? server : null;
 
-    /// <summary>Completes at the next change of any property here.</summary>
+    /// <summary>Completes the next time that a property of this class changes.</summary>
     public Task Changed => changed.Task;
 
-    /// <summary>The cluster of the server; 0 before the first. Revisions, leases and sessions mean nothing in another.</summary>
+    /// <summary>
+    /// The id of the current server's cluster, or 0 before the first server is found. Revisions, leases and sessions
+    /// are valid only within one cluster.
+    /// </summary>
     public ulong Cluster => current?.Hello.ClusterId ?? 0;
 
-    /// <summary>It has ended before <see cref="Server"/> is one of the next history.</summary>
+    /// <summary>
+    /// The current history. The old history always ends before <see cref="Server"/> returns a server of the next one.
+    /// </summary>
     public ClientHistory History => history;
 
     /// <inheritdoc cref="ServerSearch.Failure"/>
@@ -52,7 +63,11 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     public bool IsClosed => closed.IsCancellationRequested;
 
-    /// <summary>H2. A client cannot return from a later cluster, so it must not take a slow election for the end of its own.</summary>
+    /// <summary>
+    /// How long the client's cluster must have been without a serving server before the client follows its successor. A
+    /// client cannot return from a later cluster, so it must not mistake a slow election for the end of its own
+    /// (rule H2).
+    /// </summary>
     private TimeSpan LeaveTimeout =>
         3 * TimeSpan.FromMilliseconds(Math.Max(1000, current?.Hello.ElectionTimeoutMs ?? 0));
 
@@ -66,11 +81,12 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a history and begins the next one, unless another call was first (H3).</summary>
+    /// <summary>Ends a history and starts the next one, unless another call has done so already (rule H3).</summary>
     /// <param name="old">The history that ends.</param>
-    /// <param name="cluster">The cluster of the next one.</param>
-    /// <param name="position">Where that one is, if a server has told it. No server of the old history has this position.</param>
-    /// <param name="why">A sentence without its point.</param>
+    /// <param name="cluster">The id of the next history's cluster.</param>
+    /// <param name="position">A log position of the next history, if a server has sent one. No server of the old
+    /// history has this position.</param>
+    /// <param name="why">The reason for the log and for errors, as a sentence without its full stop.</param>
     public void Leave(ClientHistory old, ulong cluster, string? position, string why)
     {
         ClientHistory next = new(old.Number + 1, cluster);
@@ -96,7 +112,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // The source is not disposed of: it is cancelled, so it holds nothing, and late callers must find it.
+        // The token source is not disposed of. Once cancelled it holds nothing, and late callers must still read it.
         await closed.CancelAsync().ConfigureAwait(false);
         Announce();
         await (Volatile.Read(ref running) ?? Task.CompletedTask).ConfigureAwait(false);
@@ -106,7 +122,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     {
         while (!IsClosed && !isReplaced)
         {
-            // It comes before the look at the health, so that no change is missed.
+            // Publish the new token source before reading the health, so that no change in between is missed.
             CancellationTokenSource news = new();
             Interlocked.Exchange(ref step, news);
             using CancellationTokenRegistration end = closed.Token.UnsafeRegister(_ => news.Cancel(), null);
@@ -182,8 +198,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     }
 
     /// <summary>
-    /// H4. The first server to respond may belong to an old cluster that has not heard of its successor yet. Writes there
-    /// would be lost. So a client that starts gives its other endpoints a moment to say that they have replaced it.
+    /// Returns a server of a cluster that has replaced the cluster of <paramref name="first"/>, or else that server
+    /// itself. The first server to respond may belong to an old cluster that has not heard of its successor yet, and
+    /// writes there would be lost. So a client that starts gives its other endpoints 300 ms to say so (rule H4).
     /// </summary>
     private async Task<ServerConnection> PreferSuccessorAsync(ServerConnection first, CancellationToken news)
     {
@@ -208,7 +225,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     private static bool IsServing(ServerConnection? server) => server?.Health >= ServerHealth.Slow;
 
-    /// <summary>H2. No server of the client's own cluster serves, and this one's cluster takes its place.</summary>
+    /// <summary>
+    /// Moves the client to a server of the cluster that takes the place of its own, which no longer serves (rule H2).
+    /// </summary>
     private void Follow(ServerConnection next)
     {
         ulong cluster = next.Hello.ClusterId;
@@ -217,7 +236,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
             : $"The cluster {Cluster:x} has never served this client, and {cluster:x} takes its place";
         if (settings.IsForCommand)
         {
-            // A command means the cluster at which it began. So its locks and watches end, and it calls no other cluster.
+            // A command of the command line is meant for the cluster at which it started. So its locks and watches end,
+            // and it calls no other cluster.
             next.Dispose();
             (failure, isReplaced) = (new LoomException(LoomErrorCode.Stopped, why + "."), true);
             Leave(history, Cluster, null, why);

@@ -9,23 +9,25 @@ using Loom.Platform;
 
 namespace Loom.Client.Connections;
 
-/// <summary>
-/// The channel to one address, and the health of the server there. While a call waits and no byte comes, it pings on
-/// the same channel: behind a load balancer, another channel might reach another server. A live server responds to the
-/// ping however slow the call is.
-/// </summary>
-/// <remarks>Silence is counted in ticks of a timer, so a pause of this process counts as one tick.</remarks>
+/// <summary>The gRPC channel to one address, and the health of the server there.</summary>
+/// <remarks>
+/// <para>A slow call and a frozen server look the same to a caller. To tell them apart, the connection pings while a
+/// call waits and no byte arrives: a live server responds to the ping however slow the call is. The ping uses the
+/// channel of the calls, because behind a load balancer another channel might reach another server.</para>
+/// <para>Silence is counted in ticks of a 100 ms timer, so a pause of this process counts as only one tick.</para>
+/// </remarks>
 internal sealed class ServerConnection : IDisposable
 {
     private const int PingAfterTicks = 2;
 
-    // A watch waits all the time. Its pings must not become a load.
+    // A watch waits all the time, so it causes pings less often. Otherwise they would become a load.
     private const int PingStreamsAfterTicks = 5;
 
-    // Responses to reads keep a connection from being silent, while writes hang behind a stalled disk or link.
+    // A busy client pings even without silence, because responses to reads keep arriving while writes hang behind a
+    // stalled disk or link.
     private const int RefreshBusyAfterTicks = 5;
 
-    // An idle client still learns of new members and of a lost leader.
+    // An idle client pings too, so that it learns of new members and of a lost leader.
     private const int RefreshAfterTicks = 50;
 
     // A ping waits behind a large request. The server gets time to receive that at 256 KiB a second.
@@ -62,14 +64,15 @@ internal sealed class ServerConnection : IDisposable
         this.tls = tls;
         SocketsHttpHandler handler = new()
         {
-            // A proxy of the machine must not get the traffic of a database.
+            // The traffic of a database must not go through the machine's HTTP proxy.
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
             SslOptions = tls,
             ConnectCallback = (_, token) => HeardStream.ConnectAsync(Address, () => wasHeard = true, token),
 
-            // Watches may need more streams than a server allows. Pings of gRPC take only the first connection.
+            // Watches may need more streams than a server allows on one connection. The pings of this class are gRPC
+            // calls, and use only the first connection.
             EnableMultipleHttp2Connections = true,
             KeepAlivePingDelay = TimeSpan.FromSeconds(10),
             KeepAlivePingTimeout = TimeSpan.FromSeconds(20),
@@ -88,14 +91,16 @@ internal sealed class ServerConnection : IDisposable
         Data = new Data.DataClient(Invoker);
     }
 
-    /// <summary>A server without the service Data counts as ready while it responds.</summary>
+    /// <summary>
+    /// If true, a server that lacks Loom's Data service, such as etcd, counts as ready as long as it responds.
+    /// </summary>
     public bool MayBeEtcd { get; init; }
 
     public Uri Url { get; }
 
     public EndPoint Address { get; }
 
-    /// <summary>For any service of the server.</summary>
+    /// <summary>The invoker for calls to any gRPC service of the server.</summary>
     public CallInvoker Invoker { get; }
 
     public Data.DataClient Data { get; }
@@ -108,21 +113,24 @@ internal sealed class ServerConnection : IDisposable
 
     public ServerHealth Health => health;
 
-    /// <summary>How many calls wait for a response of this server, without watches.</summary>
+    /// <summary>The number of calls that wait for a response from this server, not counting watches.</summary>
     public int CallsUnderWay => Volatile.Read(ref calls);
 
-    /// <summary>Fires when the client has left this server. Streams then move to the next one.</summary>
+    /// <summary>Is cancelled when the client has left this server. Streams then move to the next server.</summary>
     public CancellationToken Left => left.Token;
 
-    /// <summary>The first ping. With the client's ancestry, the server says whether its cluster continues that one.</summary>
-    /// <exception cref="RpcException">It has failed.</exception>
+    /// <summary>
+    /// Sends the first ping. If <paramref name="ancestry"/> describes the client's cluster, the server also says
+    /// whether its own cluster continues that one, as it does after a restore.
+    /// </summary>
+    /// <exception cref="RpcException">The ping has failed.</exception>
     public async Task GreetAsync(ByteString ancestry, CancellationToken token) =>
         Take(await HelloAsync(ancestry, token).ConfigureAwait(false));
 
-    /// <summary>Begins to follow the health.</summary>
-    /// <param name="onChange">Is called on any thread, and must only signal.</param>
-    /// <param name="pings">Null: the server gets the longest time for each ping.</param>
-    /// <param name="closed">Closes this connection at the latest.</param>
+    /// <summary>Starts the timer that pings the server and tracks its health.</summary>
+    /// <param name="onChange">Is called when the health changes. It runs on any thread, and must only signal.</param>
+    /// <param name="pings">Gives the timeout of a ping. If it is null, each ping gets the max timeout.</param>
+    /// <param name="closed">Closes this connection when it is cancelled.</param>
     public void Follow(Action onChange, PingTimeout? pings, CancellationToken closed)
     {
         (changed, timeout) = (onChange, pings);
@@ -130,12 +138,18 @@ internal sealed class ServerConnection : IDisposable
         closing = closed.UnsafeRegister(_ => Dispose(), null);
     }
 
-    /// <summary>Passes on the date of the greeting now, and that of each later ping.</summary>
+    /// <summary>
+    /// Calls <paramref name="onDate"/> with the server's date from the first ping now, and again after each later ping.
+    /// </summary>
     public void FollowDate(Action<DateSample> onDate) => (dated = onDate)(date);
 
-    /// <summary>A caller waits for this server, until it disposes of the result.</summary>
-    /// <param name="requestBytes">The size of a unary request. Null: the caller reads a stream.</param>
-    /// <param name="mustFinish">The call cannot be repeated elsewhere, so it may go on while the server responds.</param>
+    /// <summary>
+    /// Counts a caller as waiting for this server until it disposes of the result. While a caller waits, silence leads
+    /// to a ping.
+    /// </summary>
+    /// <param name="requestBytes">The size of a unary request, or null if the caller reads a stream.</param>
+    /// <param name="mustFinish">True if the call cannot be retried elsewhere, so that it may go on as long as the
+    /// server responds.</param>
     public Waiter Wait(int? requestBytes = null, bool mustFinish = false) =>
         new(
             this,
@@ -144,7 +158,10 @@ internal sealed class ServerConnection : IDisposable
             requestBytes is null ? 0 : 1
         );
 
-    /// <summary>A call has failed here. A ping tells whether the server is the reason.</summary>
+    /// <summary>
+    /// Pings the server now, unless a ping is under way. After a failed call, this tells whether the server is the
+    /// cause.
+    /// </summary>
     public void Check()
     {
         lock (gate)
@@ -157,10 +174,16 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
-    /// <summary>A call has run out of time here, or met a stopping member. The replica may hang behind a port that works.</summary>
+    /// <summary>
+    /// Marks a ready server as slow, because a call has timed out there or met a stopping member. The replica may hang
+    /// behind a port that works.
+    /// </summary>
     public void MarkSlow() => Change(static now => now == ServerHealth.Ready ? ServerHealth.Slow : now);
 
-    /// <summary>Closes the connection when its calls have ended, or at once where they have no hope.</summary>
+    /// <summary>
+    /// Stops using this server. The connection closes when its calls have ended, or at once if they are unlikely to
+    /// succeed because the server is silent or not ready.
+    /// </summary>
     public void Leave()
     {
         _ = left.CancelAsync();
@@ -170,7 +193,7 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
-    /// <summary>Calls that are under way fail.</summary>
+    /// <summary>Closes the channel at once. Calls that are under way fail.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref isDisposed, true))
@@ -178,7 +201,7 @@ internal sealed class ServerConnection : IDisposable
             return;
         }
 
-        // The source is not disposed of: it is cancelled, so it holds nothing, and late callers must find it.
+        // The token source is not disposed of. Once cancelled it holds nothing, and late callers must still read it.
         health = ServerHealth.Broken;
         _ = left.CancelAsync();
         _ = closing.Unregister();
@@ -220,7 +243,7 @@ internal sealed class ServerConnection : IDisposable
         HelloResponse? hello = null;
         try
         {
-            // Without a deadline: the ticks tell of silence, and the end of the channel ends the call.
+            // The ping needs no deadline: the timer detects silence, and closing the channel ends the call.
             hello = await HelloAsync(ByteString.Empty, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is RpcException or ObjectDisposedException) { }
@@ -231,7 +254,7 @@ internal sealed class ServerConnection : IDisposable
             return;
         }
 
-        // The greeting does not count: it has also made the connection.
+        // The first ping is not measured here, because its time includes making the connection.
         Volatile.Write(ref slowestPing, Math.Max(roundTrip, slowestPing / 2));
         dated?.Invoke(date);
         (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
@@ -273,7 +296,10 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
-    /// <summary>A call that cannot be repeated elsewhere gets the longest time.</summary>
+    /// <summary>
+    /// Returns whether the open ping has missed its timeout, and if so checks in the background whether that was a
+    /// false alarm. The max timeout applies while a call waits that cannot be retried elsewhere.
+    /// </summary>
     private bool IsPingOverdue()
     {
         TimeSpan limit =
@@ -291,8 +317,9 @@ internal sealed class ServerConnection : IDisposable
     }
 
     /// <summary>
-    /// The client is about to leave, so the late ping will not tell whether the server was only slow. A new connection does.
-    /// A server that has really died must not slow the next failover.
+    /// Finds out whether a server that missed a ping was only slow, and if so lengthens later timeouts. It uses a new
+    /// connection, because the client is about to close this one and will never see the late response. A server that
+    /// has really died must not slow the next failover.
     /// </summary>
     private async Task CheckSuspicionAsync(TimeSpan missed)
     {
@@ -310,7 +337,7 @@ internal sealed class ServerConnection : IDisposable
         }
         catch (RpcException)
         {
-            // The suspicion was right.
+            // The server really is unreachable, so the timeout stays as it is.
         }
     }
 
@@ -331,6 +358,7 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
+    /// <summary>Counts one caller as waiting for the server, until it is disposed of.</summary>
     internal readonly struct Waiter : IDisposable
     {
         private readonly ServerConnection connection;

@@ -1,18 +1,23 @@
 namespace Loom.Client.Connections;
 
-/// <summary>What a client knows of its server, from the worst to the best.</summary>
+/// <summary>The health of a server as the client sees it, ordered from the worst to the best.</summary>
 internal enum ServerHealth
 {
-    /// <summary>A ping has failed, or another cluster has taken the address. This does not change any more.</summary>
+    /// <summary>
+    /// A ping has failed, or another cluster has taken the address. This state is final for the connection.
+    /// </summary>
     Broken,
 
-    /// <summary>No byte comes, although a ping is under way. The server may be frozen.</summary>
+    /// <summary>No byte arrives, although a ping is under way. The server may be frozen.</summary>
     Silent,
 
-    /// <summary>It responds, but has no data or no leader, its writes are stuck, or it is stopping. It may still serve local reads.</summary>
+    /// <summary>
+    /// The server responds, but has no data or no leader, its writes are stuck, or it is stopping. It may still serve
+    /// local reads.
+    /// </summary>
     Unready,
 
-    /// <summary>It says that it is ready, but a call has run out of time there.</summary>
+    /// <summary>The server says that it is ready, but a call has timed out there.</summary>
     Slow,
 
     Ready,

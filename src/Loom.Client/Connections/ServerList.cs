@@ -3,7 +3,9 @@ using Loom.Client.Protos;
 
 namespace Loom.Client.Connections;
 
-/// <summary>The servers that a client knows of: its endpoints, and the members as its last ready server named them.</summary>
+/// <summary>
+/// The servers that a client knows of: its configured endpoints, and the members that its last ready server has named.
+/// </summary>
 internal sealed class ServerList(ClientSettings settings)
 {
     // Credentials that were given for TLS never go to a port without it.
@@ -20,7 +22,7 @@ internal sealed class ServerList(ClientSettings settings)
         datacenters = [];
         foreach (MemberAddress member in members)
         {
-            // A member's socket is on that member's machine. The same path here may be any program's.
+            // A member's Unix socket is on that member's machine. On this machine, any program may own the same path.
             if (
                 !SocketUrl.IsMeant(member.ClientUrl)
                 && ClientSettings.UrlOf(member.ClientUrl, needsTls) is { } url
@@ -33,8 +35,9 @@ internal sealed class ServerList(ClientSettings settings)
     }
 
     /// <summary>
-    /// Those of the client's datacenter come first, and the one that it leaves comes last. Among equals the endpoints
-    /// come first, because the operator knows that they can be reached. The rest is random, so that clients spread.
+    /// Returns the servers in the order in which to try them. Those in the client's datacenter come first, and
+    /// <paramref name="leaving"/> comes last. Among equals the configured endpoints come first, because the operator
+    /// knows that they can be reached. The rest of the order is random, so that clients spread over the servers.
     /// </summary>
     public Uri[] InOrder(Uri? leaving)
     {
@@ -47,7 +50,10 @@ internal sealed class ServerList(ClientSettings settings)
         return [.. all.OrderBy(url => (url == leaving, IsAway(url), !settings.Endpoints.Contains(url)))];
     }
 
-    /// <summary>False also where the datacenter is not known, as that of an observer or a load balancer.</summary>
+    /// <summary>
+    /// Returns whether the server is known to be outside the client's datacenter. The datacenter of an observer or a
+    /// load balancer is not known, so they never count as away.
+    /// </summary>
     public bool IsAway(Uri url) =>
         settings.Datacenter is { } home && datacenters.TryGetValue(url, out string? known) && known != home;
 }

@@ -9,13 +9,14 @@ using Loom.Platform.Tls;
 namespace Loom.Client.Connections;
 
 /// <summary>
-/// One search for a server. It greets the addresses in their order, and does not wait long for any before it greets
-/// the next. The first that is ready wins; without one, any that has responded.
+/// Runs one search for a server to call. It greets (pings) the addresses in order, and gives each only a short head
+/// start before it greets the next, so that a dead server delays the search little. The first ready server wins. If
+/// none is ready, any server that has responded is taken.
 /// </summary>
-/// <param name="settings">The client's.</param>
-/// <param name="cluster">The cluster that the server must be in; 0: any.</param>
-/// <param name="last">The address to try last, among those of its name.</param>
-/// <param name="datacenter">Only a ready server in this datacenter counts. Null: any server does.</param>
+/// <param name="settings">The settings of the client.</param>
+/// <param name="cluster">The id of the cluster that the server must be in, or 0 for any.</param>
+/// <param name="last">An address to try after the other addresses of the same host name.</param>
+/// <param name="datacenter">If it is not null, only a ready server in this datacenter counts.</param>
 internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPoint? last, string? datacenter)
     : IDisposable
 {
@@ -30,21 +31,27 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         settings.IsForCommand && last is null ? Math.Min(2_000, settings.RequestTimeout.TotalMilliseconds) : 200
     );
 
-    // The user of a command says how long a node may take.
+    // On the command line, the user's timeout decides how long a node may take to respond.
     private readonly TimeSpan greetingTimeout =
         settings.IsForCommand && last is null ? settings.RequestTimeout : GreetingTimeout;
 
     private ServerConnection? successor;
 
-    /// <summary>Of the client's cluster. Empty: no other cluster can continue it.</summary>
+    /// <summary>
+    /// The ancestry of the client's cluster, by which a server can tell whether its own cluster continues that one. If
+    /// it is empty, no other cluster can.
+    /// </summary>
     public ByteString Ancestry { get; init; } = ByteString.Empty;
 
-    /// <summary>No server has served the client yet, so any cluster that is ready may take the place of its first.</summary>
+    /// <summary>
+    /// True if no server has served the client yet, so that any ready cluster may take the place of its first one.
+    /// </summary>
     public bool IsUnbound { get; init; }
 
     /// <summary>
-    /// Why no server was found. NoQuorum: that may pass. Another code: each address has responded, and waiting will not help.
-    /// Its inner exception is that of the first address that failed.
+    /// The error that explains why no server was found. NoQuorum means that a later search may succeed. Any other code
+    /// means that every address has responded, and that waiting will not help. The inner exception is that of the first
+    /// address that failed.
     /// </summary>
     public LoomException Failure =>
         new(
@@ -54,16 +61,24 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             failures.FirstOrDefault().Cause
         );
 
-    /// <summary>A ready server of a cluster that continues the client's, or null. The caller owns it (H2).</summary>
+    /// <summary>
+    /// Returns the ready server of a cluster that continues the client's, if the search has met one, or else null. The
+    /// caller then owns the connection (rule H2).
+    /// </summary>
     public ServerConnection? TakeSuccessor() => Interlocked.Exchange(ref successor, null);
 
     public void Dispose() => TakeSuccessor()?.Dispose();
 
-    /// <summary>Null: there is none, or the search was cancelled. It throws nothing.</summary>
+    /// <summary>
+    /// Returns a connection to the best server found, or null if none was found before the search ended or was
+    /// cancelled. It never throws.
+    /// </summary>
     public Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token) =>
         RaceAsync(urls, ResolveAsync, token);
 
-    /// <summary>Greets all addresses at once, and returns a ready server of a cluster that continues the client's, or null.</summary>
+    /// <summary>
+    /// Greets all addresses at once, and returns a ready server of a cluster that continues the client's, or null.
+    /// </summary>
     public async Task<ServerConnection?> FindSuccessorAsync(
         IEnumerable<Uri> urls,
         TimeSpan timeout,
@@ -126,7 +141,10 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         return best;
     }
 
-    /// <summary>Each address of a name is a server of its own: the system of a frozen one still accepts connections.</summary>
+    /// <summary>
+    /// Resolves a URL, and greets its addresses as separate servers. Falling back only when a connection fails would
+    /// not do, because the operating system of a frozen server still accepts connections.
+    /// </summary>
     private async Task<ServerConnection?> ResolveAsync(Uri url, CancellationToken token)
     {
         if (SocketUrl.Of(url) is { } socket)
@@ -201,7 +219,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         return null;
     }
 
-    /// <summary>The port took the connection, and closed it without a response.</summary>
+    /// <summary>Returns whether the port accepted the connection, and then closed it without a response.</summary>
     private static bool HasHungUp(Exception exception) =>
         (exception as RpcException)?.Status.DebugException?.GetBaseException()
             is IOException

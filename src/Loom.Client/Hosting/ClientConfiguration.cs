@@ -5,7 +5,9 @@ using static Loom.Store.Hosting.ConfigurationValues;
 
 namespace Loom.Client.Hosting;
 
-/// <summary>Fills the options of a client from a section, without reflection. A key that is no setting is a fault.</summary>
+/// <summary>
+/// Fills <see cref="LoomClientOptions"/> from a configuration section, without reflection. An unknown key is an error.
+/// </summary>
 internal static class ClientConfiguration
 {
     public static ConfigurationKeys<LoomClientOptions> Keys { get; } =
@@ -21,7 +23,9 @@ internal static class ClientConfiguration
                 options.RequestTimeout = value
             );
 
-    /// <exception cref="OptionsValidationException">It names all faults of the section.</exception>
+    /// <summary>Copies the settings of a section into <paramref name="options"/>.</summary>
+    /// <exception cref="OptionsValidationException">The section is empty or wrong. The error lists all
+    /// faults.</exception>
     public static void Bind(IConfiguration configuration, string name, LoomClientOptions options)
     {
         List<string> errors = [];

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Hosting;
 namespace Loom.Client.Hosting;
 
 /// <summary>
-/// Makes the client before other services start, so that wrong options end the start. It calls a server only to read
-/// the host's configuration. The container closes the client, after the workers have stopped.
+/// Creates the client before other hosted services start, so that wrong options fail the start of the host. It calls a
+/// server only if the host reads its configuration from the store. The container disposes of the client, after the
+/// workers have stopped.
 /// </summary>
 internal sealed class ClientStart(ILoomStore store, IEnumerable<StoreConfigurationSource> configurations)
     : IHostedLifecycleService

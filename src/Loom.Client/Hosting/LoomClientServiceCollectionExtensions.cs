@@ -10,26 +10,35 @@ using Microsoft.Extensions.Options;
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a client of the store to a host, in the place of <c>AddLoom</c>.</summary>
+/// <summary>
+/// Registers a <see cref="LoomClient"/> in a host that has no replica of its own. Use it instead of <c>AddLoom</c>.
+/// </summary>
 public static class LoomClientServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds one <see cref="LoomClient"/> as <see cref="ILoomStore"/>. Workers, leader services and the other extensions
-    /// of the builder use it. The host starts also while no server responds, unless its configuration is in the store.
-    /// Wrong options end the start. The health check <c>loom-ready</c> (tags ready and quorum) asks a server.
-    /// A second call adds no second client: it changes the settings of the first one.
+    /// Registers one <see cref="LoomClient"/> as <see cref="ILoomStore"/>. Workers, leader services and the other
+    /// extensions of the returned builder use it.
     /// </summary>
+    /// <remarks>The host starts even while no server responds, unless it reads its configuration from the store. Wrong
+    /// options fail the start. The health check <c>loom-ready</c> (tags ready and quorum) asks a server. A second call
+    /// adds no second client, but changes the settings of the first one.</remarks>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was called too.</exception>
     public static LoomBuilder AddLoomClient(
         this IServiceCollection services,
         Action<LoomClientOptions>? configure = null
     ) => Add(services, null, configure);
 
-    /// <summary>As above, with the URLs of some servers, such as <c>http://loom:2379</c>. Separate several with commas.</summary>
+    /// <summary>
+    /// Registers one <see cref="LoomClient"/> as <see cref="ILoomStore"/>, with the URLs of some servers, such as
+    /// <c>http://loom:2379</c>. Separate several URLs with commas.
+    /// </summary>
     public static LoomBuilder AddLoomClient(this IServiceCollection services, string endpoints) =>
         Add(services, null, options => options.Endpoints = LoomClientOptions.Split(endpoints));
 
-    /// <summary>As above, with settings from a section. Its keys are the property names of <see cref="LoomClientOptions"/>.</summary>
+    /// <summary>
+    /// Registers one <see cref="LoomClient"/> as <see cref="ILoomStore"/>, with settings from a configuration section.
+    /// The keys of the section are the property names of <see cref="LoomClientOptions"/>.
+    /// </summary>
     public static LoomBuilder AddLoomClient(this IServiceCollection services, IConfiguration configuration) =>
         Add(services, null, BinderOf(configuration, null));
 

@@ -5,7 +5,10 @@ using Loom.Platform.Tls;
 
 namespace Loom.Client.Options;
 
-/// <summary>Whom a client trusts, and what it shows. The files are read once, when this is made.</summary>
+/// <summary>
+/// Holds the CAs that a client trusts and the certificate that it presents, and builds its TLS options from them. The
+/// files are read once, by the constructor.
+/// </summary>
 /// <exception cref="TlsFileException">A file cannot be used.</exception>
 internal sealed class ClientHandshakes(TlsOptions tls)
 {
@@ -19,10 +22,12 @@ internal sealed class ClientHandshakes(TlsOptions tls)
         : string.IsNullOrEmpty(tls.CertificateFile) ? null
         : TlsMaterial.Of(tls, TlsFiles.Text(tls.CertificateFile), TlsFiles.Text(tls.KeyFile), null).Certificate;
 
-    /// <summary>What the client shows. Null: nothing.</summary>
+    /// <summary>The certificate that the client presents, or null if it has none.</summary>
     public X509Certificate2? Certificate => certificate?.TargetCertificate;
 
-    /// <summary>For one channel.</summary>
+    /// <summary>
+    /// Returns the TLS options for one channel, which check that the server's certificate names this host.
+    /// </summary>
     public SslClientAuthenticationOptions With(string host) =>
         new()
         {
@@ -32,7 +37,7 @@ internal sealed class ClientHandshakes(TlsOptions tls)
             CertificateChainPolicy = TlsFiles.ChainPolicy(authorities),
             RemoteCertificateValidationCallback = (_, shown, _, errors) =>
             {
-                // The exception carries the reason, which a plain refusal would lose.
+                // Throw instead of returning false, because only an exception carries the reason to the caller.
                 TlsCheck check = new();
                 return check.Dialled(tls, authorities, host, shown as X509Certificate2, errors) ? true
                     : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)

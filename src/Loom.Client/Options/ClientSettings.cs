@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Client.Options;
 
-/// <summary>A checked copy of <see cref="LoomClientOptions"/>, without the credentials.</summary>
+/// <summary>A validated copy of <see cref="LoomClientOptions"/>, without the credentials.</summary>
 internal sealed class ClientSettings(LoomClientOptions options)
 {
     private readonly TlsOptions tls = options.Tls?.Copy() ?? new TlsOptions();
@@ -25,18 +25,27 @@ internal sealed class ClientSettings(LoomClientOptions options)
     public ILogger Log { get; } = options.LoggerFactory?.CreateLogger("Loom.Client") ?? NullLogger.Instance;
 
     /// <summary>
-    /// The client serves one command of <c>loom</c>. It tries the endpoints in their order. It accepts a node without a
-    /// cluster, and etcd. It opens no session, because a script's many commands would end those of applications.
+    /// True if the client serves one command of the <c>loom</c> command line. Such a client tries the endpoints in
+    /// their order, and also accepts etcd and a node that has no cluster yet. It opens no write session, because the
+    /// many commands of a script would push out the sessions of applications.
     /// </summary>
     public bool IsForCommand { get; init; }
 
-    /// <summary>The date of the cluster, from the responses to pings (T6).</summary>
+    /// <summary>
+    /// The date on which the cluster agrees, which the client learns from the responses to its pings (rule T6).
+    /// </summary>
     public AgreedDate Date { get; init; } = new(static () => MonotonicClock.Nanoseconds, AgreedDate.SystemDate);
 
-    /// <summary>In place of the options of TLS. Null: their files are read for each server.</summary>
+    /// <summary>
+    /// Certificates that were loaded already, and are used instead of the TLS options. If it is null, the files of
+    /// those options are read for each server.
+    /// </summary>
     public ClientHandshakes? Handshakes { get; init; }
 
-    /// <summary>Null: the text is no address of a server.</summary>
+    /// <summary>
+    /// Parses the address of a server, or returns null if the text is not one. An address without a scheme is
+    /// <c>https</c> if <paramref name="hasTls"/> is true, and else <c>http</c>.
+    /// </summary>
     public static Uri? UrlOf(string? text, bool hasTls) =>
         SocketUrl.IsMeant(text) ? SocketUrl.Parse(text)?.Url
         : Uri.TryCreate(
@@ -49,11 +58,13 @@ internal sealed class ClientSettings(LoomClientOptions options)
 
     public static bool IsSecure(Uri url) => url.Scheme is "https" or "unixs";
 
-    /// <summary>The text has the form of a token, so it fits into a header.</summary>
+    /// <summary>
+    /// Returns whether the text could be a token: 1 to 8,192 visible ASCII characters, which fit into a header.
+    /// </summary>
     public static bool IsToken(string text) =>
         text.Length is > 0 and <= 8192 && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
 
-    /// <summary>All that is wrong with the options, each in a sentence.</summary>
+    /// <summary>Validates the options, and returns one sentence for each fault.</summary>
     public static List<string> ErrorsOf(LoomClientOptions options)
     {
         List<string> errors = [];
@@ -96,7 +107,10 @@ internal sealed class ClientSettings(LoomClientOptions options)
         void Require(bool holds, string error) => errors.AddRange(holds ? [] : [error]);
     }
 
-    /// <summary>Reads the files, so a renewed certificate counts from the next server on.</summary>
+    /// <summary>
+    /// Returns the TLS options for a connection to this URL. It reads the files again, so that a renewed certificate is
+    /// used from the next server on.
+    /// </summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public SslClientAuthenticationOptions HandshakeWith(Uri url) =>
         IsSecure(url)

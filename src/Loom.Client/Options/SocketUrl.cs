@@ -3,12 +3,14 @@ using System.Text;
 
 namespace Loom.Client.Options;
 
-/// <summary>A Unix socket, written as etcd writes it: <c>unix://PATH</c>, or <c>unixs://PATH</c> with TLS.</summary>
-/// <param name="Path">Absolute.</param>
-/// <param name="IsSecure">With TLS.</param>
+/// <summary>
+/// The address of a Unix socket, written as etcd writes it: <c>unix://PATH</c>, or <c>unixs://PATH</c> with TLS.
+/// </summary>
+/// <param name="Path">The absolute path of the socket.</param>
+/// <param name="IsSecure">True if the socket uses TLS.</param>
 internal sealed record SocketUrl(string Path, bool IsSecure)
 {
-    /// <summary>The limit of macOS. Linux takes four more.</summary>
+    /// <summary>The max length of a socket's path, which is the limit of macOS. Linux allows four more bytes.</summary>
     public const int MaxPathBytes = 103;
 
     public UnixDomainSocketEndPoint EndPoint => new(Path);
@@ -16,8 +18,8 @@ internal sealed record SocketUrl(string Path, bool IsSecure)
     public Uri Url => new($"{Scheme}://{string.Join('/', Path.Split('/').Select(Uri.EscapeDataString))}");
 
     /// <summary>
-    /// What requests over the socket are addressed to. The certificate must name its host. As in etcd's client that is
-    /// the file's name up to a colon, so that one certificate fits both.
+    /// The URL that HTTP requests over the socket are addressed to. The server's certificate must name its host. As in
+    /// etcd's client, the host is the socket's file name up to a colon, so that one certificate works for both clients.
     /// </summary>
     public Uri HttpUrl =>
         System.IO.Path.GetFileName(Path).Split(':')[0] is var name
@@ -29,7 +31,9 @@ internal sealed record SocketUrl(string Path, bool IsSecure)
 
     private string HttpScheme => IsSecure ? "https" : "http";
 
-    /// <summary>The text has one of the two schemes. Its path may still be wrong.</summary>
+    /// <summary>
+    /// Returns whether the text starts with <c>unix://</c> or <c>unixs://</c>. Its path may still be invalid.
+    /// </summary>
     public static bool IsMeant(string? text) =>
         text is not null
         && (
@@ -37,7 +41,9 @@ internal sealed record SocketUrl(string Path, bool IsSecure)
             || text.StartsWith("unixs://", StringComparison.Ordinal)
         );
 
-    /// <summary>A relative path begins at the working directory. Null: the text is no such URL, or its path is empty or too long.</summary>
+    /// <summary>Parses the URL of a socket. A relative path starts at the working directory.</summary>
+    /// <returns>The socket, or null if the text is no such URL, if its path is empty or too long, or on
+    /// Windows.</returns>
     public static SocketUrl? Parse(string? text)
     {
         if (!IsMeant(text) || OperatingSystem.IsWindows())
@@ -57,7 +63,7 @@ internal sealed record SocketUrl(string Path, bool IsSecure)
             : null;
     }
 
-    /// <summary>Null: the URL is that of a host.</summary>
+    /// <summary>Returns the socket that a URL names, or null if the URL names a host.</summary>
     public static SocketUrl? Of(Uri url) => Parse(url.OriginalString);
 
     public override string ToString() => $"{Scheme}://{Path}";

@@ -5,13 +5,18 @@ using Loom.Client.Protos;
 
 namespace Loom.Client.Translation;
 
-/// <summary>What a client and its server agree on about a batch, which is one request for several calls.</summary>
+/// <summary>
+/// The limit and the error format of a batch, on which a client and its server agree. A batch is one request that
+/// carries several calls.
+/// </summary>
 internal static class BatchFormat
 {
-    /// <summary>A server refuses a batch with more calls.</summary>
+    /// <summary>The max number of calls in a batch. A server refuses a batch with more.</summary>
     public const int MaxCalls = 64;
 
-    /// <summary>Packs the error of one call, so that the client can treat it as that of a call that was sent alone.</summary>
+    /// <summary>
+    /// Packs the error of one call, so that the client can treat it as that of a call that was sent alone.
+    /// </summary>
     public static CallFailure ToFailure(RpcException error)
     {
         CallFailure failure = new() { Status = (int)error.StatusCode, Detail = error.Status.Detail };

@@ -5,26 +5,37 @@ using Loom.Store.Model;
 
 namespace Loom.Client.Translation;
 
-/// <summary>What a call of Loom carries beside its messages.</summary>
+/// <summary>The names of the gRPC headers and trailers that Loom adds to its calls.</summary>
 internal static class CallMetadata
 {
-    /// <summary>The id of the cluster that the caller means, in hexadecimal.</summary>
+    /// <summary>The header with the id of the cluster that the caller expects, in hexadecimal.</summary>
     public const string Cluster = "loom-cluster";
 
-    /// <summary>The newest entry that the caller has seen, or that a response covers (H1).</summary>
+    /// <summary>
+    /// The header with the newest log position that the caller has seen, and the trailer with the position that a
+    /// response covers (rule H1).
+    /// </summary>
     public const string Position = "loom-position";
 
-    /// <summary>A change of a password fails for a user without one. Otherwise it succeeds and sets none, as in etcd.</summary>
+    /// <summary>
+    /// The header that makes a change of password fail for a user who was created without one. Without it, the change
+    /// succeeds and sets no password, as in etcd.
+    /// </summary>
     public const string RequirePassword = "loom-require-password";
 
-    /// <summary>A caller of Authenticate accepts a token that counts only on this member.</summary>
+    /// <summary>
+    /// The header by which a caller of Authenticate accepts a token that is valid only on the member that it calls.
+    /// </summary>
     public const string AllowLocalLogin = "loom-allow-local-login";
 
     public const string CodeTrailer = "loom-code";
     public const string OutcomeTrailer = "loom-outcome";
     public const string MessageTrailer = "loom-message-bin";
 
-    /// <summary>The error that a server has put into the trailers. Null: the failure is not one of its store.</summary>
+    /// <summary>
+    /// Returns the error that a Loom server has put into the trailers, or null if the failure did not come from its
+    /// store.
+    /// </summary>
     public static LoomException? ErrorOf(RpcException failure)
     {
         if (

@@ -7,15 +7,19 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.Client.Translation;
 
 /// <summary>
-/// The client's direction: the library's operations into etcd's requests, and the responses back. Keys and values are
-/// copied: a request may still be on its way when its caller has cancelled, and uses the memory again.
+/// Converts the library's operations into etcd's protobuf requests, and the responses back into results. It copies keys
+/// and values, because a request may still be on its way when its caller has cancelled and reuses the memory.
 /// </summary>
 internal static class ClientTranslation
 {
-    /// <summary>Protobuf reads messages that are 100 deep, and each transaction takes two of those levels.</summary>
+    /// <summary>
+    /// The max depth of nested transactions. Protobuf parses messages up to 100 levels deep, and each transaction takes
+    /// two levels.
+    /// </summary>
     private const int MaxNesting = 40;
 
-    /// <exception cref="LoomException">TooManyOperations: it is nested too deeply.</exception>
+    /// <summary>Converts a transaction into etcd's request.</summary>
+    /// <exception cref="LoomException">TooManyOperations, if the transaction is nested too deeply.</exception>
     public static Wire.TxnRequest Request(Transaction transaction) => Request(transaction, 0);
 
     public static Turn? Request(TurnRequest? turn) =>
@@ -39,7 +43,10 @@ internal static class ClientTranslation
             IgnoreLease = put.KeepLease,
         };
 
-    /// <summary>etcd's put has no field for them, so they travel beside it. Most writes have none, and send nothing.</summary>
+    /// <summary>
+    /// Returns the index values of each put. etcd's put has no field for them, so they are sent beside it. If no put
+    /// has any, which is usual, the result is empty.
+    /// </summary>
     public static IEnumerable<ByteString> IndexedValuesOf(List<PutOperation> puts) =>
         puts.Exists(put => !put.IndexedValues.IsEmpty) ? puts.Select(put => Bytes(put.IndexedValues)) : [];
 
@@ -151,7 +158,7 @@ internal static class ClientTranslation
 
     private static Wire.Compare Condition(Compare compare)
     {
-        // In etcd's API, a condition of an unknown kind holds.
+        // Refuse an unknown kind of condition here, because in etcd's API it would count as true.
         if (
             compare.Target is > CompareTarget.Lease and not Compare.CountTarget
             || compare.Operator > CompareOperator.NotEqual
@@ -200,7 +207,7 @@ internal static class ClientTranslation
             RangeOperation range => new() { RequestRange = Request(range.Query) },
             NestedOperation nested => new() { RequestTxn = Request(nested.Transaction, depth + 1) },
 
-            // etcd's messages have no such operation. loom.v1.Data takes an empty one for it.
+            // etcd's messages have no such operation. loom.v1.Data reads an empty operation as this one.
             ConflictOperation => new(),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
@@ -214,7 +221,10 @@ internal static class ClientTranslation
             _ => Result(result.ResponseTxn, At(result.ResponseTxn.Header, outer)),
         };
 
-    /// <summary>Each operation has the revision after it. In etcd's API, a nested transaction has none.</summary>
+    /// <summary>
+    /// Returns the revision in an operation's header, which is the revision after that operation. It falls back to
+    /// <paramref name="outer"/>, because in etcd's API a nested transaction has no revision.
+    /// </summary>
     private static Revision At(Wire.ResponseHeader? header, Revision outer) =>
         header is { Revision: > 0 } ? new Revision(header.Revision) : outer;
 

@@ -4,19 +4,22 @@ using System.Buffers.Binary;
 namespace Loom.Extensions.Caching;
 
 /// <summary>
-/// An entry as it is stored: one byte for the format, four numbers of eight bytes (little-endian), and the caller's
-/// bytes. The lifetime stands beside the value, so one write replaces both.
+/// A cache entry as it is stored: one byte for the format, four numbers of eight bytes (little-endian), and the
+/// caller's bytes. The lifetime is stored with the value, so that one write replaces both.
 /// </summary>
-/// <param name="Lifetime">When it ends.</param>
-/// <param name="Writer">The cache that set it. A server knows its own writes by it.</param>
+/// <param name="Lifetime">When the entry expires.</param>
+/// <param name="Writer">The id of the cache instance that set the entry, by which a server recognizes its own
+/// writes.</param>
 /// <param name="Value">The caller's bytes.</param>
 internal readonly record struct CacheEntry(EntryLifetime Lifetime, long Writer, ReadOnlySequence<byte> Value)
 {
-    // No UTF-8 text begins with this byte, so text that was put under the prefix by hand is not taken for an entry.
+    // No UTF-8 text starts with this byte, so text that was put under the prefix by hand is not taken for an entry.
     private const byte Format = 0xC1;
     private const int HeaderBytes = 33;
 
-    /// <summary>Null: these bytes are no entry of this version. For a cache that is a miss.</summary>
+    /// <summary>
+    /// Decodes a stored value. Returns null if it is not an entry of this format, which the cache treats as a miss.
+    /// </summary>
     public static CacheEntry? Decode(ReadOnlyMemory<byte> stored)
     {
         ReadOnlySpan<byte> bytes = stored.Span;

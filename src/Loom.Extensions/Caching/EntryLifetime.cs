@@ -2,19 +2,23 @@ using Microsoft.Extensions.Caching.Distributed;
 
 namespace Loom.Extensions.Caching;
 
-/// <summary>When an entry ends. All numbers are ticks; moments are UTC.</summary>
-/// <param name="End">The entry is gone from this moment on, unless a read extends it before.</param>
-/// <param name="Limit">No read extends it beyond this moment.</param>
-/// <param name="Sliding">How long it lives after a read; 0: reads do not extend it.</param>
+/// <summary>
+/// The absolute and sliding expiration of a cache entry. All numbers are ticks, and moments are in UTC.
+/// </summary>
+/// <param name="End">The moment at which the entry expires, unless a read extends it before.</param>
+/// <param name="Limit">The absolute expiration, beyond which no read extends the entry.</param>
+/// <param name="Sliding">How long the entry lives after a read, or 0 if reads do not extend it.</param>
 internal readonly record struct EntryLifetime(long End, long Limit, long Sliding)
 {
     public const long Never = long.MaxValue;
 
     /// <summary>
-    /// An extension is a write. It adds this share of the sliding time beyond what is due, so the next reads need none.
+    /// An extension adds an extra 1/20 of the sliding time. Each extension is a write, and the slack spares the next
+    /// reads from making one.
     /// </summary>
     private const int SlackShare = 20;
 
+    /// <summary>Returns the lifetime of an entry that is set at <paramref name="now"/> with these options.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The absolute expiration has passed.</exception>
     public static EntryLifetime Of(DistributedCacheEntryOptions options, long now)
     {
@@ -37,7 +41,10 @@ internal readonly record struct EntryLifetime(long End, long Limit, long Sliding
         return lifetime.Sliding == 0 ? lifetime : lifetime.ExtendedAt(now);
     }
 
-    /// <summary>Whether the entry would end earlier than a read at this moment promises.</summary>
+    /// <summary>
+    /// Returns whether a read at this moment must extend the entry, which would otherwise expire before its sliding
+    /// time.
+    /// </summary>
     public bool NeedsExtensionAt(long now) => Sliding > 0 && End < Math.Min(Limit, Add(now, Sliding));
 
     public EntryLifetime ExtendedAt(long now) =>

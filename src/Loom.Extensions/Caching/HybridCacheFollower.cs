@@ -7,16 +7,18 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Extensions.Caching;
 
 /// <summary>
-/// Tells this server's HybridCache what other servers have set or removed. By itself, HybridCache reads the time of a
-/// tag's removal once, and believes it until the process ends.
+/// Invalidates the in-memory entries of this server's HybridCache when other servers set or remove them.
 /// </summary>
+/// <remarks>By itself, HybridCache reads the time of a tag's removal once, and believes it until the process ends. So
+/// this service watches the cache's prefix in the store, and repeats each change of another server as a
+/// <see cref="LocalRemoval"/>. If it may have missed changes, it invalidates all entries.</remarks>
 internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider services, ILogger log)
     : IHostedLifecycleService,
         IDisposable
 {
     private const string AllEntries = LocalRemoval.TagPrefix + "*";
 
-    // Under no key that a caller would choose: the removal finds out where a HybridCache keeps its entries.
+    // A key that no caller would choose. Removing it shows whether a HybridCache keeps its entries in this cache.
     private const string Probe = "__LOOM_PROBE__";
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -25,7 +27,9 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
     private readonly CancellationTokenSource stop = new();
     private Task following = Task.CompletedTask;
 
-    /// <summary>The store is open by now, and no service has started that could read the cache.</summary>
+    /// <summary>
+    /// Starts the watch. The store is open by now, and no service has started that could read the cache.
+    /// </summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         following = RunAsync(stop.Token);
@@ -40,14 +44,16 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Requests are served until all services have stopped.</summary>
+    /// <summary>
+    /// Stops the watch. That happens only now, because requests are served until all services have stopped.
+    /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         await stop.CancelAsync().ConfigureAwait(false);
         await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    // A host may be disposed of without a stop. The source has no timer, so it holds nothing once it is cancelled.
+    // A host may be disposed of without a stop. The token source has no timer, so once cancelled it holds nothing.
     public void Dispose() => stop.Cancel();
 
     private async Task RunAsync(CancellationToken stopped)
@@ -81,10 +87,13 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
         }
     }
 
-    /// <summary>Returns if no HybridCache runs on this cache.</summary>
+    /// <summary>
+    /// Watches the cache and invalidates entries, until the watch fails. It returns at once if no HybridCache uses this
+    /// cache.
+    /// </summary>
     private async Task FollowAsync(CancellationToken stopped)
     {
-        // The watch has its beginning before any HybridCache is made, because a new one reads at once.
+        // Fix the start of the watch before any HybridCache is created, because a new one reads at once.
         IAsyncEnumerable<WatchBatch> changes = cache.WatchAsync(stopped);
         bool mayHaveMissed = cache.WasRead;
         List<HybridCache> hybrids = await FindAsync().ConfigureAwait(false);
@@ -158,8 +167,9 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
             }
         }
 
-        // HybridCache drops what is older than the removal, which it dates by this server's clock. If the other server's
-        // clock is ahead, its entries look newer than that. So the removal is repeated when this clock has caught up.
+        // HybridCache drops what is older than the removal, which it dates by this server's clock. If the other
+        // server's clock is ahead, its entries look newer than that. So the removal is repeated when this clock has
+        // caught up.
         long ahead = latest - cache.Now;
         await RemoveAsync(hybrids, [.. tags, .. keys]).ConfigureAwait(false);
         if (ahead > 0)

@@ -1,16 +1,19 @@
 namespace Loom.Extensions.Caching;
 
 /// <summary>
-/// Runs the writes of one process to a key in the order of their calls. A Set first waits for its lease, and a Remove
-/// would overtake it. A key has one write under way and one that waits. A newer write replaces the one that waits, and
-/// both callers get its outcome. So a busy key builds no queue.
+/// Runs the writes of one process to a cache key in the order of their calls. Without it a Remove could overtake an
+/// earlier Set, which first waits for its lease.
 /// </summary>
+/// <remarks>A key has at most one write under way and one that waits. A newer write replaces the waiting one, and both
+/// callers get the newer write's outcome. So a busy key builds no queue.</remarks>
 internal sealed class KeyWrites
 {
     private readonly Lock gate = new();
     private readonly Dictionary<string, Write> newest = [];
 
-    /// <summary>Completes when this write has ended, or a later one that has replaced it.</summary>
+    /// <summary>
+    /// Queues a write to a key. The task completes when that write has ended, or a later one that has replaced it.
+    /// </summary>
     public Task RunAsync(string key, Func<Task> send)
     {
         Write own = new() { Send = send };
@@ -26,7 +29,7 @@ internal sealed class KeyWrites
             newest[key] = own;
         }
 
-        // Its outcome goes to the callers. The store's timeout bounds it.
+        // This need not be awaited: the callers get its outcome through Ended, and the store's timeout bounds it.
         _ = SendAsync(key, own, before?.Ended.Task ?? Task.CompletedTask);
         return own.Ended.Task;
     }
@@ -55,7 +58,10 @@ internal sealed class KeyWrites
 
     private sealed class Write
     {
-        /// <summary>An async function, which throws only through its task. Null: it is under way.</summary>
+        /// <summary>
+        /// The async function that sends the write, and throws only through its task. It is null once the write is
+        /// under way.
+        /// </summary>
         public Func<Task>? Send { get; set; }
 
         public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,14 +2,15 @@ using Microsoft.Extensions.Caching.Hybrid;
 
 namespace Loom.Extensions.Caching;
 
-/// <summary>
-/// Removes a key or a tag from the memory of a HybridCache, and not from the store.
-/// HybridCache has no call for that: it passes each removal on to its distributed cache. So the removal is announced
-/// here, and the cache drops the one write that it causes.
-/// </summary>
+/// <summary>Removes a key or a tag from the memory of a HybridCache, but not from the store.</summary>
+/// <remarks>HybridCache has no call for that, and passes each removal on to its distributed cache. So the removal is
+/// first announced in an <see cref="AsyncLocal{T}"/>, and <see cref="StoreCache"/> drops the one write that it
+/// causes.</remarks>
 internal sealed class LocalRemoval
 {
-    /// <summary>HybridCache stores the time of a tag's removal under this key and the tag.</summary>
+    /// <summary>
+    /// The prefix of the keys under which HybridCache stores the time of a tag's removal. The tag follows it.
+    /// </summary>
     public const string TagPrefix = "__MSFT_HCT__";
 
     private static readonly AsyncLocal<LocalRemoval?> Current = new();
@@ -19,11 +20,16 @@ internal sealed class LocalRemoval
 
     private LocalRemoval(string key) => this.key = key;
 
-    /// <summary>True: this write is the announced one, and must not reach the store.</summary>
+    /// <summary>
+    /// Returns whether a write of this key is the one that a local removal causes, and so must not reach the store. It
+    /// returns true only once for each removal.
+    /// </summary>
     public static bool Takes(string key) =>
         Current.Value is { } removal && removal.key == key && !Interlocked.Exchange(ref removal.taken, true);
 
-    /// <summary>False: the write did not come here, so this HybridCache runs on another distributed cache.</summary>
+    /// <summary>Removes a key, or a tag with <see cref="TagPrefix"/>, from the memory of a HybridCache.</summary>
+    /// <returns>False if the write never reached Loom's cache, which means that this HybridCache uses another
+    /// distributed cache.</returns>
     public static async ValueTask<bool> RunAsync(HybridCache hybrid, string key)
     {
         LocalRemoval removal = new(key);

@@ -7,14 +7,17 @@ using System.Text;
 namespace Loom.Extensions.Caching;
 
 /// <summary>
-/// The leases that delete expired entries. Entries that end at about the same time share one (decision 0038).
+/// Provides the leases that delete expired cache entries. Entries that expire at about the same time share a lease
+/// (decision 0038).
 /// </summary>
 /// <remarks>
-/// The end of an entry is rounded up to a slot. A slot is a power of two in seconds, and at most an eighth of the
-/// lifetime. So at most 500 slots lie in the future. A lease's id is made from its slot, so all servers use the same
-/// leases, also after a restart. One entry of the log deletes all keys of a lease, and other writes wait meanwhile.
-/// Therefore a busy slot spreads its keys over several leases. A put with a time to live would not do: it takes a new
-/// lease for every thousand puts, and a busy cache would use up the cluster's leases.
+/// <para>A put with a TTL would not do: it takes a new lease for every thousand puts, and a busy cache would use up the
+/// cluster's leases.</para>
+/// <para>So the expiry of an entry is rounded up to the end of a time <i>slot</i>. A slot is a power of two seconds
+/// wide, and at most an eighth of the lifetime, but at least 2 s. At most 500 slots therefore lie in the future. A
+/// lease's id is a hash of its slot, so all servers use the same leases, even after a restart.</para>
+/// <para>One entry of the log deletes all keys of a lease, and other writes wait meanwhile. Therefore a busy slot
+/// spreads its keys over several leases.</para>
 /// </remarks>
 internal sealed class SlotLeases(ILoomStore store, string prefix)
 {
@@ -28,10 +31,13 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
     private readonly Lock gate = new();
     private readonly Dictionary<long, Slot> slots = [];
 
-    /// <summary>A lease that ends no earlier than an entry; 0 for an entry that never ends.</summary>
-    /// <param name="end">The end of the entry, in ticks.</param>
-    /// <param name="now">The present, in ticks.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the grant, which other callers may need.</param>
+    /// <summary>
+    /// Returns the id of a lease that expires no earlier than an entry, and grants the lease if needed. Returns 0 for
+    /// an entry that lives for more than 100 years.
+    /// </summary>
+    /// <param name="end">The moment at which the entry expires, in ticks.</param>
+    /// <param name="now">The current time, in ticks.</param>
+    /// <param name="cancellationToken">Stops the waiting, but not the grant, which other callers may need.</param>
     public Task<long> TakeAsync(long end, long now, CancellationToken cancellationToken)
     {
         long lifetime = (end - now) / TimeSpan.TicksPerSecond;
@@ -56,7 +62,9 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
         }
     }
 
-    /// <summary>The store does not have this lease any more. The next entry of its slot grants it again.</summary>
+    /// <summary>
+    /// Forgets a lease that the store no longer has, so that the next entry of its slot grants it again.
+    /// </summary>
     [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     public void Forget(long lease)
     {
@@ -103,7 +111,7 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
         }
         catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists)
         {
-            // Another server or an earlier turn has granted it, for the same end.
+            // Another server, or this one earlier, has already granted the lease for the same slot.
         }
 
         return id;

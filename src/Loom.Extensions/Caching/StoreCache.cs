@@ -8,25 +8,25 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Extensions.Caching;
 
 /// <summary>
-/// The distributed cache: one key for each entry. A read decides by the clock whether an entry has ended. A lease
-/// deletes its key a little later.
+/// Implements the distributed cache with one key of the store for each entry. A read compares the entry's expiry with
+/// the clock, so an expired entry is a miss at once. A lease deletes its key a little later.
 /// </summary>
 internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistency reads, TimeProvider time, ILogger log)
     : IBufferDistributedCache
 {
     private const int MaxTries = 3;
 
-    // Text that is not valid is refused. Replacing its bad characters would give two keys one entry.
+    // A key that is not valid text is refused. Replacing its bad characters would give two keys one entry.
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     private readonly SlotLeases leases = new(store, prefix);
     private readonly KeyWrites writes = new();
     private volatile bool wasRead;
 
-    /// <summary>Marks the entries that this server has set.</summary>
+    /// <summary>A random id that marks the entries which this instance has set.</summary>
     public long Writer { get; } = Random.Shared.NextInt64();
 
-    /// <summary>A caller has begun a read, and may remember its response.</summary>
+    /// <summary>True once any caller has started a read, whose result a HybridCache may still hold in memory.</summary>
     public bool WasRead => wasRead;
 
     public long Now => time.GetUtcNow().UtcTicks;
@@ -135,11 +135,11 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
         }
     }
 
-    /// <summary>The changes of all entries after this call.</summary>
+    /// <summary>Watches all entries of the cache for changes after this call.</summary>
     public IAsyncEnumerable<WatchBatch> WatchAsync(CancellationToken token) =>
         store.WatchAsync(KeyRange.Prefix(prefix), default, token);
 
-    /// <summary>The caller's key of a key in the store.</summary>
+    /// <summary>Converts a key of the store back into the caller's cache key, by removing the prefix.</summary>
     public string NameOf(ReadOnlyMemory<byte> stored) => Encoding.UTF8.GetString(stored.Span)[prefix.Length..];
 
     private byte[] KeyOf(string key)
@@ -162,7 +162,8 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
         }
         catch (LoomException exception)
         {
-            // The caller asked for the value, which a store without space still has. The key may be a session's secret.
+            // Return the value all the same, which even a full store still has. The key is not logged, because it may
+            // be the secret of a session.
             log.LogWarning(
                 ExtensionEvents.EntryNotExtended,
                 "An entry of the cache was read, and its sliding time was not extended: {Reason}",
@@ -184,7 +185,10 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
             : null;
     }
 
-    /// <summary>Writes only over the version that was read: a read must not undo another caller's Set or Remove.</summary>
+    /// <summary>
+    /// Extends the sliding expiration of an entry if that is due. It writes only over the version that was read,
+    /// because a read must not undo another caller's Set or Remove.
+    /// </summary>
     private Task ExtendAsync(Found found, CancellationToken token)
     {
         if (!found.Entry.Lifetime.NeedsExtensionAt(found.At))
@@ -217,7 +221,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
             {
-                // Nothing was applied. The lease was revoked, or has ended by the cluster's clock.
+                // Nothing was applied, so retry. The lease was revoked, or has expired by the cluster's clock.
                 leases.Forget(lease);
             }
         }

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Extensions.DataProtection;
 
 /// <summary>
-/// The key ring: one key of the store for each XML element. The interface is synchronous, so calls block their thread,
-/// for <c>LoomOptions.RequestTimeout</c> at most.
+/// Stores the key ring of Data Protection, with one key of the store for each XML element. The interface is
+/// synchronous, so calls block their thread, for <c>LoomOptions.RequestTimeout</c> at most.
 /// </summary>
 internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogger log) : IDeletableXmlRepository
 {
@@ -21,13 +21,17 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
         ArgumentNullException.ThrowIfNull(element);
         byte[] xml = Encoding.UTF8.GetBytes(element.ToString(SaveOptions.DisableFormatting));
 
-        // Names need not be unique. With the hash, no element replaces another one, and one that is stored again is there once.
+        // Names need not be unique. With the hash in the key, no element replaces another, and storing the same element
+        // twice leaves one copy.
         string key =
             $"{prefix}{Uri.EscapeDataString(friendlyName ?? "")}.{Convert.ToHexStringLower(SHA256.HashData(xml), 0, 16)}";
         store.PutAsync(Encoding.UTF8.GetBytes(key), xml).GetAwaiter().GetResult();
     }
 
-    /// <summary>Deletes in the order that was asked for, and stops at the first error: a revocation must outlive its key.</summary>
+    /// <summary>
+    /// Deletes the chosen elements in the requested order. It stops at the first error, because a revocation must not
+    /// be deleted before the key that it revokes.
+    /// </summary>
     public bool DeleteElements(Action<IReadOnlyCollection<IDeletableElement>> chooseElements)
     {
         ArgumentNullException.ThrowIfNull(chooseElements);
@@ -46,8 +50,9 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
     }
 
     /// <summary>
-    /// A server must see the key that another one has just made. But without a quorum, old keys are better than none: users
-    /// stay signed in. An empty ring is never taken on trust, because Data Protection would make a new key then.
+    /// Reads the key ring linearizably, because a server must see the key that another one has just made. Without a
+    /// quorum it falls back to a local read: old keys are better than none, since users stay signed in. An empty local
+    /// result is not trusted, because Data Protection would then make a new key.
     /// </summary>
     private IReadOnlyList<KeyValue> Read()
     {
@@ -86,7 +91,7 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
         }
         catch (XmlException exception)
         {
-            // It may be a damaged revocation, so it is not skipped.
+            // The element is not skipped, because it may be a damaged revocation.
             throw new InvalidDataException(
                 $"The key {Encoding.UTF8.GetString(pair.Key.Span)} lies among the keys of Data Protection, and holds no XML. Delete it, or choose another prefix.",
                 exception

@@ -3,7 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Orleans.Membership;
 
-/// <summary>A row of the membership table as it is stored, in JSON. Silos of different versions read it: only add to it.</summary>
+/// <summary>
+/// A row of the membership table as it is stored, in JSON. Only add properties to it, because silos of different
+/// versions read it.
+/// </summary>
 internal sealed record SiloRow(
     string Address,
     SiloStatus Status,
@@ -39,8 +42,10 @@ internal sealed record SiloRow(
     public static byte[] EncodeHeartbeat(DateTime time) =>
         JsonSerializer.SerializeToUtf8Bytes(Utc(time), RowJson.Default.DateTime);
 
-    /// <param name="stored">The row.</param>
-    /// <param name="heartbeat">The silo's last heartbeat, if it has written one. The row may hold an older time.</param>
+    /// <summary>Builds Orleans' entry from a stored row and the silo's heartbeat.</summary>
+    /// <param name="stored">The value of the row's key.</param>
+    /// <param name="heartbeat">The silo's last heartbeat, if it has written one. The row may hold an older
+    /// time.</param>
     public static MembershipEntry Decode(ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte>? heartbeat)
     {
         SiloRow row = JsonSerializer.Deserialize(stored.Span, RowJson.Default.SiloRow)!;
@@ -69,6 +74,7 @@ internal sealed record SiloRow(
     // Orleans takes every time as UTC, whatever its kind says.
     private static DateTime Utc(DateTime time) => DateTime.SpecifyKind(time, DateTimeKind.Utc);
 
+    /// <summary>Records that another silo has suspected this one of being dead, and when.</summary>
     internal sealed record Vote(string Silo, DateTime Time);
 }
 

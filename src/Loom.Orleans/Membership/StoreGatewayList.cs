@@ -5,7 +5,9 @@ using Orleans.Messaging;
 
 namespace Loom.Orleans.Membership;
 
-/// <summary>The gateways of a client: the active silos that have a port for clients.</summary>
+/// <summary>
+/// Lists the gateways for an Orleans client, which are the active silos that have a port for clients.
+/// </summary>
 internal sealed class StoreGatewayList(StoreMembershipTable table, IOptions<GatewayOptions> options)
     : IGatewayListProvider
 {

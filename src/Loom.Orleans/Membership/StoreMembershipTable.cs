@@ -6,15 +6,18 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Orleans.Membership;
 
 /// <summary>
-/// Orleans' membership table. A change writes a row and the table's version in one transaction, if both are still as they
-/// were read. So a change whose outcome was unknown cannot be applied again when Orleans repeats it.
+/// Implements Orleans' membership table. A change writes a row and the table's version in one transaction, if both are
+/// still as they were read (optimistic concurrency). So a change whose outcome was unknown cannot be applied again when
+/// Orleans retries it.
 /// </summary>
 internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptions options, ClusterOptions cluster)
     : IMembershipTable
 {
     private readonly TableKeys keys = new(options.Prefix, cluster.ServiceId, cluster.ClusterId);
 
-    /// <summary>A table without keys has the version 0, so nothing is written.</summary>
+    /// <summary>
+    /// Waits until the store has a quorum. Nothing needs to be written, because a table without keys has the version 0.
+    /// </summary>
     public Task InitializeMembershipTableAsync(
         bool tryInitTableVersion,
         CancellationToken cancellationToken = default
@@ -59,7 +62,9 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
             ? WriteAsync(entry, revision, tableVersion, cancellationToken)
             : Task.FromResult(false);
 
-    /// <summary>A silo whose row was deleted leaves no heartbeat behind.</summary>
+    /// <summary>
+    /// Writes a silo's heartbeat, but only while its row exists, so that a deleted silo leaves no heartbeat behind.
+    /// </summary>
     public async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
         await store
             .TransactAsync(

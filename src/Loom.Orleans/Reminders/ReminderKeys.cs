@@ -3,8 +3,9 @@ using System.Text;
 namespace Loom.Orleans.Reminders;
 
 /// <summary>
-/// The key of a reminder is TABLE/HASH/TYPE/KEY/NAME. The grain's hash has eight hexadecimal digits, so the order of the
-/// keys is that of Orleans' ring. The cluster id is no part of it: reminders outlive a cluster, as the state of grains does.
+/// Builds and parses the keys of reminders, which have the form TABLE/HASH/TYPE/KEY/NAME. The grain's hash has eight
+/// hexadecimal digits, so the keys sort in the order of Orleans' ring. The key has no cluster id, because reminders
+/// outlive a cluster, as the state of grains does.
 /// </summary>
 internal sealed class ReminderKeys(string prefix, string serviceId)
 {
@@ -16,11 +17,14 @@ internal sealed class ReminderKeys(string prefix, string serviceId)
 
     public KeyRange Rows(GrainId grain) => KeyRange.Prefix(PrefixOf(grain));
 
-    /// <summary>The hashes in (begin, end]. Unless begin is less than end, they wrap around, so (x, x] is the whole ring.</summary>
+    /// <summary>
+    /// Returns the key ranges of the reminders whose grain hashes are in (begin, end]. Unless begin is less than end,
+    /// the interval wraps around, so (x, x] is the whole ring.
+    /// </summary>
     public KeyRange[] Rows(uint begin, uint end) =>
         begin < end ? [new(After(begin), After(end))] : [new(All.Start, After(end)), new(After(begin), All.End)];
 
-    /// <summary>The reverse of <see cref="Row"/>.</summary>
+    /// <summary>Returns the grain and the reminder's name from a key that <see cref="Row"/> has built.</summary>
     public static (GrainId Grain, string Name) Parse(ReadOnlySpan<byte> key)
     {
         string[] parts = Encoding.UTF8.GetString(key).Split('/');

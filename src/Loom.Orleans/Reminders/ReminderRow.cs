@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Orleans.Reminders;
 
-/// <summary>The value of a reminder's key, in JSON. Silos of different versions read it: only add to it.</summary>
+/// <summary>
+/// The value of a reminder's key, in JSON. Only add properties to it, because silos of different versions read it.
+/// </summary>
 internal sealed record ReminderRow(DateTime StartAt, TimeSpan Period)
 {
     // Orleans takes every time as UTC, whatever its kind says.

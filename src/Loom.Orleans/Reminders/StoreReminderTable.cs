@@ -3,15 +3,19 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Orleans.Reminders;
 
 /// <summary>
-/// Orleans' table of reminders, with one key for each. Reads are linearizable: a silo stops each reminder that its read
-/// lacks. No write is repeated, because a second attempt could undo what another silo has done since the first.
+/// Implements Orleans' table of reminders, with one key for each. Reads are linearizable, because a silo stops each
+/// reminder that is missing from its read. No write is retried, because a second attempt could undo what another silo
+/// has done since the first.
 /// </summary>
 internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : IReminderTable
 {
     private const int PageSize = 1000;
     private const int MaxReadAttempts = 3;
 
-    /// <summary>Orleans cancels the token after <c>ReminderOptions.InitializationTimeout</c>.</summary>
+    /// <summary>
+    /// Waits until the store has a quorum. It needs no timeout, because Orleans cancels the token after
+    /// <c>ReminderOptions.InitializationTimeout</c>.
+    /// </summary>
     public Task StartAsync(CancellationToken cancellationToken = default) =>
         Quorum.WaitAsync(store, TimeSpan.MaxValue, cancellationToken);
 
@@ -30,7 +34,10 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
     public Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken) =>
         ReadAsync(keys.Rows(begin, end), cancellationToken);
 
-    /// <summary>The entry's tag is no condition: Orleans sends none, also when it replaces a reminder.</summary>
+    /// <summary>
+    /// Writes a reminder, and returns its new ETag. The entry's ETag is not checked, because Orleans sends none, even
+    /// when it replaces a reminder.
+    /// </summary>
     public async Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -84,7 +91,8 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
         {
             cancellationToken.ThrowIfCancellationRequested();
 
-            // Under a read lease, the revision of a first page would be fresh only for the range of that page (G7).
+            // All pages are read at the revision of a barrier. Under a read lease, the revision of a first page would
+            // be fresh only for the range of that page (rule G7).
             Revision revision = await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
             try
             {
@@ -99,7 +107,7 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
             catch (LoomException exception)
                 when (exception.Code == LoomErrorCode.Compacted && attempt < MaxReadAttempts)
             {
-                // Begin again at a newer revision. After an error, Orleans may wait minutes before it reads again.
+                // Start again at a newer revision. After an error, Orleans might wait minutes before it reads again.
             }
         }
     }

@@ -6,8 +6,8 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Orleans.Storage;
 
 /// <summary>
-/// The state of a grain is the value of PREFIX/TYPE/KEY/STATE. Each write requires the revision that its grain has read,
-/// so a second activation of a grain cannot overwrite the work of the first.
+/// Stores each state of a grain as the value of the key PREFIX/TYPE/KEY/STATE. A write succeeds only if the key still
+/// has the revision that the grain has read, so a second activation of a grain cannot overwrite the work of the first.
 /// </summary>
 internal sealed class StoreGrainStorage(
     ILoomStore store,
@@ -25,7 +25,7 @@ internal sealed class StoreGrainStorage(
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    // These methods continue on the grain's own scheduler, because they change its state.
+    // These methods have no ConfigureAwait(false). They change the grain's state, so they continue on its scheduler.
     public async Task ReadStateAsync<T>(
         string stateName,
         GrainId grainId,
@@ -35,7 +35,7 @@ internal sealed class StoreGrainStorage(
     {
         cancellationToken.ThrowIfCancellationRequested();
 
-        // The grain may have been on another silo a moment ago.
+        // The read is linearizable, because the grain may have written on another silo a moment ago.
         if (
             await store.GetAsync(KeyOf(stateName, grainId), ReadConsistency.Linearizable, cancellationToken)
             is not { } pair

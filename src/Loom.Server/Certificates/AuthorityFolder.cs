@@ -14,7 +14,7 @@ namespace Loom.Server.Certificates;
 /// </summary>
 internal sealed class AuthorityFolder : IDisposable
 {
-    /// <summary>A CA outlives the certificates that it signs first by this much.</summary>
+    /// <summary>How much longer a CA is valid than the first certificates that it signs.</summary>
     public static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(3650);
 
     private static readonly string[] Loopback = ["localhost", "127.0.0.1", "::1"];
@@ -22,7 +22,7 @@ internal sealed class AuthorityFolder : IDisposable
     private readonly string path;
     private readonly Dictionary<string, Issuer> issuers = [];
 
-    /// <summary>Reads the keys when it first signs.</summary>
+    /// <summary>Opens an existing folder. The key of a CA is read only when that CA first signs.</summary>
     public AuthorityFolder(string path) => this.path = path;
 
     /// <summary>The names of the members and clients.</summary>
@@ -35,7 +35,9 @@ internal sealed class AuthorityFolder : IDisposable
                 .Order(StringComparer.Ordinal),
         ];
 
-    /// <summary>All or nothing.</summary>
+    /// <summary>
+    /// Creates the folder with two new CAs and the certificates of all holders. If that fails, nothing is left behind.
+    /// </summary>
     /// <exception cref="IOException">The folder holds something already, or cannot be written.</exception>
     public static void Create(string path, IEnumerable<CertificateHolder> holders, TimeSpan validity) =>
         PairFiles.CreateFolder(path, folder =>
@@ -53,8 +55,11 @@ internal sealed class AuthorityFolder : IDisposable
             }
         });
 
-    /// <summary>All or nothing.</summary>
-    /// <exception cref="IOException">Its folder exists, or cannot be written.</exception>
+    /// <summary>
+    /// Creates the folder of one more member or client, with its keys and certificates. If that fails, nothing is left
+    /// behind.
+    /// </summary>
+    /// <exception cref="IOException">The holder's folder exists already, or cannot be written.</exception>
     public void Add(CertificateHolder holder, TimeSpan validity) =>
         PairFiles.CreateFolder(Path.Combine(path, holder.Name), folder =>
         {
@@ -67,8 +72,8 @@ internal sealed class AuthorityFolder : IDisposable
         });
 
     /// <summary>
-    /// New certificates for the keys of the old ones, which need not be here. Without hosts, a member keeps its own.
-    /// All are signed before the first is written.
+    /// Issues new certificates for the holders' existing keys. The private keys need not be in this folder. A member
+    /// that is given without hosts keeps its old hosts. All certificates are signed before the first is written.
     /// </summary>
     public void Renew(IEnumerable<CertificateHolder> holders, TimeSpan validity)
     {
@@ -93,8 +98,8 @@ internal sealed class AuthorityFolder : IDisposable
     }
 
     /// <summary>
-    /// Extends each CA that would end before a certificate that it signs now. Its name and key stay, so the old and the
-    /// new certificate of the CA vouch for the same holders.
+    /// Extends each CA that would expire before a certificate that it signs now. Its name and key stay, so the old and
+    /// the new certificate of the CA vouch for the same holders.
     /// </summary>
     /// <returns>Whether one was extended.</returns>
     public bool Extend(TimeSpan validity)
@@ -105,7 +110,7 @@ internal sealed class AuthorityFolder : IDisposable
             using Issuer issuer = Open(name);
             if (issuer.Expires < DateTimeOffset.UtcNow + validity)
             {
-                // The file may hold further CAs while one takes over from another.
+                // During a rotation the file holds further CAs, which must stay.
                 string file = Certificate(path, name);
                 X509Certificate2Collection all = [];
                 all.ImportFromPemFile(file);
@@ -118,7 +123,10 @@ internal sealed class AuthorityFolder : IDisposable
         return any;
     }
 
-    /// <summary>New keys and certificates for all holders, with their hosts. All are signed before the first is written.</summary>
+    /// <summary>
+    /// Creates new keys and certificates for all holders, which keep their hosts. All are signed before the first is
+    /// written.
+    /// </summary>
     public void Reissue(TimeSpan validity)
     {
         List<(string Folder, string Pair, IssuedPair Issued)> all = [];
@@ -147,7 +155,7 @@ internal sealed class AuthorityFolder : IDisposable
         all.ForEach(one => PairFiles.Replace(one.Issued, Certificate(one.Folder, one.Pair), Key(one.Folder, one.Pair)));
     }
 
-    /// <summary>Gives each holder the CA files as they are now.</summary>
+    /// <summary>Copies the current CA files into the folder of each holder.</summary>
     public void CopyAuthorities()
     {
         foreach (string name in Names)
@@ -156,7 +164,7 @@ internal sealed class AuthorityFolder : IDisposable
         }
     }
 
-    /// <summary>Which of server, peer and client the holder has.</summary>
+    /// <summary>Returns the kinds of certificate that the holder has: some of "server", "peer" and "client".</summary>
     public IEnumerable<string> PairsOf(string name) =>
         ((string[])[ServerPair, PeerPair, ClientPair]).Where(pair =>
             File.Exists(Certificate(Path.Combine(path, name), pair))
@@ -170,7 +178,8 @@ internal sealed class AuthorityFolder : IDisposable
         }
     }
 
-    // A member proves with its peer certificate where it stands, so that one names no host that all machines have.
+    // Only the server certificate gets the loopback names. A member proves with its peer certificate which host it is,
+    // so that certificate must name no host that every machine has.
     private static IEnumerable<string> HostsOf(string pair, CertificateHolder holder) =>
         pair == ServerPair ? [.. holder.Hosts, .. Loopback] : holder.Hosts;
 
@@ -200,9 +209,13 @@ internal sealed class AuthorityFolder : IDisposable
         Issuer.Open(new IssuedPair(File.ReadAllText(Certificate(path, name)), File.ReadAllText(Key(path, name))));
 
     /// <summary>
-    /// Certificates that are made together must not end together, or a forgotten renewal stops all members in one second.
-    /// Each further member gets one percent more time. Clients get the most, so that the doctor can still connect.
+    /// Returns the validity, lengthened a little so that certificates that are issued together do not expire together.
+    /// Otherwise a forgotten renewal would stop all members in the same second.
     /// </summary>
+    /// <remarks>
+    /// Each further member gets one percent more time. Clients get the most, so that <c>loom doctor</c> can still
+    /// connect.
+    /// </remarks>
     private static TimeSpan Staggered(TimeSpan validity, int place, bool isClient) =>
         validity + (validity / 100 * (isClient ? 10 : place % 10));
 }

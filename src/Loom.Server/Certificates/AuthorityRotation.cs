@@ -5,18 +5,22 @@ using static Loom.Server.Certificates.CertificateFiles;
 namespace Loom.Server.Certificates;
 
 /// <summary>
-/// Replaces both CAs and all keys of an <see cref="AuthorityFolder"/> in three steps. Machines with the files of one step
-/// work with those that have the files of the step before. Each step may be repeated, also after a crash.
+/// Replaces both CAs and all keys of an <see cref="AuthorityFolder"/> in three steps: <see cref="Trust"/>,
+/// <see cref="Issue"/> and <see cref="Revoke"/>.
 /// </summary>
-/// <remarks>A new CA waits in ca.next.crt and ca.next.key, until every holder has a certificate of it.</remarks>
+/// <remarks>
+/// Machines with the files of one step can talk to machines with the files of the step before. Each step may be
+/// repeated, also after a crash. A new CA waits in ca.next.crt and ca.next.key until it has issued a certificate to
+/// every holder.
+/// </remarks>
 internal sealed class AuthorityRotation(string path)
 {
     private static readonly string[] Authorities = [Ca, PeerCa];
 
-    /// <summary>A new CA waits, and has not signed for all holders.</summary>
+    /// <summary>Whether a new CA exists that has not yet issued certificates to all holders.</summary>
     public bool IsPending => Authorities.Any(Waits);
 
-    /// <summary>The first step is complete.</summary>
+    /// <summary>Whether a rotation is pending and its first step, <see cref="Trust"/>, is complete.</summary>
     public bool IsTrusted => IsPending && Authorities.Where(Waits).All(ca => Read(ca).Contains(Read(Next(ca))[0]));
 
     /// <summary>Makes new CAs, and adds them to every CA file.</summary>
@@ -24,7 +28,7 @@ internal sealed class AuthorityRotation(string path)
     {
         foreach (string ca in Authorities.Where(ca => !Waits(ca)))
         {
-            // A name of its own, because some clients find an issuer by its name alone.
+            // Give the CA a unique name, because some clients find an issuer by its name alone.
             string name = $"Loom CA{(ca == PeerCa ? " of members" : "")} {RandomNumberGenerator.GetHexString(8)}";
             using Issuer issuer = Issuer.New(name, validity + AuthorityFolder.AuthorityMargin);
             PairFiles.Replace(issuer.Pair, Certificate(path, Next(ca)), Key(path, Next(ca)));
@@ -35,7 +39,7 @@ internal sealed class AuthorityRotation(string path)
         folder.CopyAuthorities();
     }
 
-    /// <summary>The new CAs sign from now on, and every holder gets new keys.</summary>
+    /// <summary>Makes the new CAs the ones that sign, and gives every holder new keys and certificates.</summary>
     public void Issue(TimeSpan validity)
     {
         string[] waiting = [.. Authorities.Where(Waits)];
@@ -56,7 +60,8 @@ internal sealed class AuthorityRotation(string path)
         }
     }
 
-    /// <summary>Takes all CAs but the signing ones out of every CA file. False: the folder had no other.</summary>
+    /// <summary>Removes all CAs except the signing ones from every CA file.</summary>
+    /// <returns>False if the folder had no other CA.</returns>
     public bool Revoke()
     {
         bool any = Authorities.Any(ca => Read(ca).Length > 1);

@@ -6,9 +6,9 @@ using Loom.Store.Options;
 namespace Loom.Server.Certificates;
 
 /// <summary>
-/// <c>--auto-tls</c> and <c>--peer-auto-tls</c>: pairs that signed themselves, made in the data directory where none
-/// are, as etcd makes them (fixtures/client, fixtures/peer). They encrypt; they prove nothing to who does not know the
-/// certificate.
+/// Creates the self-signed certificates of <c>--auto-tls</c> and <c>--peer-auto-tls</c>. As in etcd, they are kept in
+/// the data directory, under fixtures/client and fixtures/peer. They encrypt a connection, but prove nothing to a
+/// caller that does not already know the certificate.
 /// </summary>
 internal static class AutoCertificates
 {
@@ -24,8 +24,10 @@ internal static class AutoCertificates
         };
     }
 
-    /// <summary>Makes the pair unless it is there and still valid.</summary>
-    /// <exception cref="ConfigurationException">It cannot be written.</exception>
+    /// <summary>
+    /// Creates a self-signed certificate and its key, unless both exist and the certificate is still valid.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The files cannot be written.</exception>
     public static void Ensure(string dataDirectory, TlsOptions paths, IEnumerable<string> urls, int years)
     {
         try
@@ -62,7 +64,10 @@ internal static class AutoCertificates
         }
     }
 
-    /// <summary>False for an expired certificate: it is useless, and only this class would renew it.</summary>
+    /// <summary>
+    /// Returns whether both files exist, and the certificate is readable and has not expired. An expired one is
+    /// useless, and only this class would renew it.
+    /// </summary>
     private static bool IsValid(TlsOptions paths)
     {
         if (!File.Exists(paths.CertificateFile) || !File.Exists(paths.KeyFile))

@@ -3,10 +3,15 @@ namespace Loom.Server.Certificates;
 /// <summary>The names of the files that <c>loom certs</c> writes and <c>--certs</c> reads.</summary>
 internal static class CertificateFiles
 {
-    /// <summary>The CA of clients, and of the port that they call.</summary>
+    /// <summary>
+    /// The file name, without extension, of the CA that signs the certificates of clients and of the client port.
+    /// </summary>
     public const string Ca = "ca";
 
-    /// <summary>The CA of members. With one CA for both, a client could pose as a member.</summary>
+    /// <summary>
+    /// The file name, without extension, of the CA that signs the peer certificates of members. With one CA for both, a
+    /// client could pose as a member.
+    /// </summary>
     public const string PeerCa = "peer-ca";
 
     public const string ServerPair = "server";

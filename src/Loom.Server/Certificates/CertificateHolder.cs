@@ -4,7 +4,10 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Certificates;
 
-/// <summary>A member with its hosts, or a client, which has none. The name is also that of its folder.</summary>
+/// <summary>
+/// A member or a client that gets certificates. A member has hosts, and a client has none. The name is also that of the
+/// holder's folder.
+/// </summary>
 internal sealed partial record CertificateHolder(string Name, IReadOnlyList<string> Hosts)
 {
     /// <summary>Reads NAME, or NAME=HOST,HOST.</summary>
@@ -29,7 +32,8 @@ internal sealed partial record CertificateHolder(string Name, IReadOnlyList<stri
             : new(parts[0], hosts);
     }
 
-    /// <exception cref="ConfigurationException">It has no host.</exception>
+    /// <summary>Parses a member, written as NAME=HOST,HOST.</summary>
+    /// <exception cref="ConfigurationException">The text is invalid, or names no host.</exception>
     public static CertificateHolder ParseMember(string text) =>
         Parse(text) is { Hosts.Count: > 0 } member
             ? member
@@ -38,13 +42,14 @@ internal sealed partial record CertificateHolder(string Name, IReadOnlyList<stri
                 $"write {text}=HOST, with each name and address at which it is called"
             );
 
-    /// <exception cref="ConfigurationException">It has a host.</exception>
+    /// <summary>Parses a client, written as NAME.</summary>
+    /// <exception cref="ConfigurationException">The text is invalid, or names a host.</exception>
     public static CertificateHolder ParseClient(string text) =>
         Parse(text) is { Hosts.Count: 0 } client
             ? client
             : throw new ConfigurationException($"the client '{text}' has a host", "write only the name of its user");
 
-    // .NET takes "10.0.1" for an address, and "[::1]:2379" too.
+    // We are stricter than .NET, which accepts "10.0.1" and "[::1]:2379" as addresses.
     private static bool IsHost(string host) =>
         Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) switch
         {

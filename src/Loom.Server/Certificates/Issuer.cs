@@ -17,12 +17,13 @@ internal enum CertificateUse
 }
 
 /// <summary>
-/// Makes certificates: a CA, what it signs, and pairs that signed themselves. ECDSA on P-256, as small and fast as TLS
-/// has them.
+/// A certificate authority (CA) that signs certificates. The class also creates self-signed ones. All keys are ECDSA on
+/// P-256, which is as small and fast as TLS offers.
 /// </summary>
 internal sealed class Issuer : IDisposable
 {
-    // Clocks differ: a certificate that begins now is not valid yet on a machine that is a minute behind.
+    // Certificates are backdated by this much, because one that starts now is not valid yet on a machine whose clock is
+    // a minute behind.
     private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
 
     private readonly X509Certificate2 authority;
@@ -33,12 +34,12 @@ internal sealed class Issuer : IDisposable
         Pair = new IssuedPair(authority.ExportCertificatePem() + "\n", key);
     }
 
-    /// <summary>The CA itself.</summary>
+    /// <summary>The certificate and key of the CA itself.</summary>
     public IssuedPair Pair { get; }
 
     public DateTimeOffset Expires => authority.NotAfter;
 
-    /// <summary>A new CA.</summary>
+    /// <summary>Creates a new CA with a new key.</summary>
     public static Issuer New(string name, TimeSpan validity)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -46,8 +47,9 @@ internal sealed class Issuer : IDisposable
         return new Issuer(Authority(Subject(name), key).CreateSelfSigned(now - Earlier, now + validity), Pem(key));
     }
 
-    /// <summary>A CA that was made before: the first certificate of the text.</summary>
-    /// <exception cref="CryptographicException">The text is damaged, or the key is not that of the certificate.</exception>
+    /// <summary>Loads an existing CA. If the PEM text has several certificates, the first is the CA's.</summary>
+    /// <exception cref="CryptographicException">The text is damaged, or the key does not belong to the
+    /// certificate.</exception>
     public static Issuer Open(IssuedPair pair)
     {
         using ECDsa key = ReadKey(pair.Key);
@@ -70,7 +72,7 @@ internal sealed class Issuer : IDisposable
                 ),
         ];
 
-    /// <summary>A self-signed pair, for one member that was given none.</summary>
+    /// <summary>Creates a self-signed certificate and its key, for a member that was given none.</summary>
     public static IssuedPair SelfSigned(string name, IEnumerable<string> hosts, TimeSpan validity)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -84,18 +86,21 @@ internal sealed class Issuer : IDisposable
         return new IssuedPair(certificate.ExportCertificatePem() + "\n", Pem(key));
     }
 
-    /// <summary>A pair that this CA signed. It ends with the CA at the latest.</summary>
+    /// <summary>
+    /// Creates a new key and a certificate for it, signed by this CA. The certificate expires with the CA at the
+    /// latest.
+    /// </summary>
     public IssuedPair Issue(string name, IEnumerable<string> hosts, CertificateUse use, TimeSpan? validFor = null)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         return new IssuedPair(Sign(Leaf(Request(Subject(name), key), hosts, use), validFor), Pem(key));
     }
 
-    /// <summary>A new certificate for a key, as PEM.</summary>
+    /// <summary>Signs a new certificate for an existing key, and returns it as PEM.</summary>
     public string Renew(string name, PublicKey key, IEnumerable<string> hosts, CertificateUse use, TimeSpan validFor) =>
         Sign(Leaf(Identified(new(Subject(name), key, HashAlgorithmName.SHA256)), hosts, use), validFor);
 
-    /// <summary>A certificate of this CA with a later end, as PEM.</summary>
+    /// <summary>Returns, as PEM, a new certificate for this CA with the same name and key and a later expiry.</summary>
     public string Extend(TimeSpan validity)
     {
         using ECDsa key = ReadKey(Pair.Key);

@@ -8,18 +8,24 @@ internal static class PairFiles
     private const UnixFileMode ForAll =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <summary>Never replaces a file.</summary>
-    /// <exception cref="IOException">One exists, or cannot be written.</exception>
+    /// <summary>Writes a certificate and its key to new files. It never replaces a file.</summary>
+    /// <exception cref="IOException">One of the files exists, or cannot be written.</exception>
     public static void Write(IssuedPair pair, string certificatePath, string keyPath)
     {
         Write(keyPath, pair.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         Write(certificatePath, pair.Certificate, ForAll);
     }
 
-    /// <summary>Writes a certificate. A reader sees the whole old file or the whole new one, also after a crash.</summary>
+    /// <summary>
+    /// Replaces a certificate file atomically. A reader sees the whole old file or the whole new one, also after a
+    /// crash.
+    /// </summary>
     public static void Replace(string path, string certificate) => Replace(path, certificate, ForAll);
 
-    /// <summary>The key first, and then the certificate. A node keeps its old pair until both fit.</summary>
+    /// <summary>
+    /// Replaces the key file, and then the certificate file. A running node keeps its old pair until the two match
+    /// again.
+    /// </summary>
     public static void Replace(IssuedPair pair, string certificatePath, string keyPath)
     {
         Replace(keyPath, pair.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
@@ -43,9 +49,13 @@ internal static class PairFiles
     }
 
     /// <summary>
-    /// Makes a folder that only its owner may enter. It gets its name when it is whole.
-    /// An empty folder that exists is filled, and not replaced: it may be a link, a mount point or the working directory.
+    /// Creates a folder that only its owner may enter, and lets <paramref name="fill"/> write its files. The folder is
+    /// filled under a temporary name, and renamed when it is complete.
     /// </summary>
+    /// <remarks>
+    /// If an empty folder exists at the path, the files are moved into it. It is not replaced, because it may be a
+    /// link, a mount point or the working directory.
+    /// </remarks>
     /// <exception cref="IOException">The path is taken, or cannot be written.</exception>
     public static void CreateFolder(string path, Action<string> fill)
     {
@@ -74,11 +84,14 @@ internal static class PairFiles
         FlushFolderOf(part);
     }
 
-    /// <summary>It is a file, or a folder that is not empty.</summary>
+    /// <summary>Returns whether the path is a file, or a folder that is not empty.</summary>
     public static bool IsTaken(string path) =>
         File.Exists(path) || (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any());
 
-    /// <summary>The key of the CA comes last, because it marks the folder as usable. No move replaces a file.</summary>
+    /// <summary>
+    /// Moves all entries into another folder, without replacing a file. The key of the CA moves last, because it marks
+    /// the folder as usable.
+    /// </summary>
     private static void MoveAll(string from, string to)
     {
         foreach (
@@ -107,7 +120,7 @@ internal static class PairFiles
         FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
         {
-            // The mode is there before the first byte is.
+            // Set the mode at creation, so that it applies before the first byte is written.
             options.UnixCreateMode = mode;
         }
 

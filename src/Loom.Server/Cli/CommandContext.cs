@@ -3,7 +3,10 @@ using Loom.Platform;
 
 namespace Loom.Server.Cli;
 
-/// <summary>What a command may touch of the process. Tests hand in their own.</summary>
+/// <summary>
+/// The parts of the process that a command may use: its streams, its environment and its terminal. Tests pass their
+/// own.
+/// </summary>
 internal sealed record CommandContext
 {
     public required Stream Input { get; init; }
@@ -14,28 +17,40 @@ internal sealed record CommandContext
 
     public required IDictionary Environment { get; init; }
 
-    /// <summary>Standard output for bytes that are no text. A command uses this or <see cref="Output"/>, not both.</summary>
+    /// <summary>Opens standard output for binary data. A command uses this or <see cref="Output"/>, not both.</summary>
     public Func<Stream> OpenBinaryOutput { get; init; } = Console.OpenStandardOutput;
 
-    /// <summary>Standard output is a terminal: tables, colours.</summary>
+    /// <summary>Whether standard output is a terminal, which gets tables and colours.</summary>
     public bool IsTerminal { get; init; }
 
-    /// <summary>Standard input was given by a pipe or file.</summary>
+    /// <summary>Whether standard input comes from a pipe or a file.</summary>
     public bool IsInputRedirected { get; init; }
 
-    /// <summary>Asks for something that is not shown while it is typed; null: there is no user to ask.</summary>
+    /// <summary>
+    /// Prompts for a secret, which is not shown while it is typed. The function returns null if there is no user to
+    /// ask.
+    /// </summary>
     public Func<string, string?> AskSecret { get; init; } = static _ => null;
 
-    /// <summary>The process runs only this command, which may therefore take its signals and adopt its orphans.</summary>
+    /// <summary>
+    /// Whether the process runs only this command. The command may then handle the process's signals and adopt its
+    /// orphans.
+    /// </summary>
     public bool OwnsProcess { get; init; }
 
-    /// <summary>The width of the terminal that shows standard error; 0: it goes elsewhere.</summary>
+    /// <summary>
+    /// Returns the width of the terminal that shows standard error, or 0 if standard error goes elsewhere.
+    /// </summary>
     public Func<int> ErrorColumns { get; init; } = static () => 0;
 
-    /// <summary>The reader of standard output has gone. .NET's console hides that from a writer.</summary>
+    /// <summary>
+    /// Returns whether the reader of standard output has closed its end. .NET's console hides that from a writer.
+    /// </summary>
     public Func<bool> IsOutputClosed { get; init; } = static () => false;
 
-    /// <summary>Asks a person a question, and returns whether the answer is yes. It is null if no terminal is there.</summary>
+    /// <summary>
+    /// Asks a person a question, and returns whether the answer is yes. It is null if there is no terminal.
+    /// </summary>
     public Func<string, bool>? Ask { get; init; }
 
     public static CommandContext FromProcess() =>
@@ -43,7 +58,8 @@ internal sealed record CommandContext
         {
             Input = Console.OpenStandardInput(),
 
-            // Console.Out flushes at each write; a range of a million keys should not.
+            // Use a buffered writer. Console.Out flushes at each write, which is too often for a range of a million
+            // keys.
             Output = new StreamWriter(Console.OpenStandardOutput(), new System.Text.UTF8Encoding(false), 16 * 1024)
             {
                 AutoFlush = !Console.IsOutputRedirected,

@@ -1,6 +1,6 @@
 namespace Loom.Server.Cli;
 
-/// <summary>A command cannot do its work: exit code, cause, fix.</summary>
+/// <summary>Thrown when a command cannot do its work. It carries the exit code, the cause and the fix.</summary>
 internal sealed class CommandException(int exitCode, string problem, string? fix = null, string? code = null)
     : Exception(problem)
 {
@@ -8,27 +8,32 @@ internal sealed class CommandException(int exitCode, string problem, string? fix
 
     public string? Fix { get; } = fix;
 
-    /// <summary>LOOM1007, or null.</summary>
+    /// <summary>The error's code, such as <c>LOOM1007</c>, or null if it has none.</summary>
     public string? Code { get; } = code;
 
-    /// <summary>The server has no such service or method: it is no node of Loom.</summary>
+    /// <summary>
+    /// Whether the server lacks the service or method that was called, which means that it is not a Loom node.
+    /// </summary>
     public bool IsUnimplemented { get; init; }
 
-    /// <summary>The endpoint did not connect or respond within <c>--timeout</c>.</summary>
+    /// <summary>Whether the endpoint failed to connect or respond within <c>--timeout</c>.</summary>
     public bool IsTimeout { get; init; }
 
-    /// <summary>The cause lies in a server or in this moment, and not in the request.</summary>
+    /// <summary>
+    /// Whether the failure may be transient, because its cause lies in a server or in this moment and not in the
+    /// request.
+    /// </summary>
     public bool MayPass =>
         ExitCode is Errors.ExitCode.NoQuorum or Errors.ExitCode.Unreachable
         || Code == LoomError.NameOf(LoomErrorCode.Overloaded);
 
-    /// <summary>The command line is wrong.</summary>
+    /// <summary>Creates the error for a wrong command line.</summary>
     public static CommandException Usage(string problem, string? fix) => new(Errors.ExitCode.Usage, problem, fix);
 
     public static CommandException Failure(string problem, string? fix = null) =>
         new(Errors.ExitCode.Failure, problem, fix);
 
-    /// <summary>A command that examines the members has reached an observer, and no member.</summary>
+    /// <summary>Creates the error for a command that examines the members, but has reached only an observer.</summary>
     /// <param name="known">What the observer says of itself.</param>
     public static CommandException OnlyObserver(string known) =>
         Unreachable(

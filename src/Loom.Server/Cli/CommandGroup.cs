@@ -11,12 +11,13 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli;
 
-/// <summary>Commands under one heading of <c>loom --help</c>, each with a few words for that list.</summary>
+/// <summary>The commands under one heading of <c>loom --help</c>, each with a few words for that list.</summary>
 internal sealed record CommandGroup(string Title, (Command Command, string Brief)[] Commands)
 {
+    /// <summary>Creates all commands of <c>loom</c>, in their groups.</summary>
     /// <param name="common">The options that the commands share.</param>
-    /// <param name="context">The process.</param>
-    /// <param name="others">The demo, where the process can start nodes.</param>
+    /// <param name="context">The streams and the environment of the process.</param>
+    /// <param name="others">The demo command, if this process can start nodes.</param>
     public static CommandGroup[] All(
         CommandLineOptions common,
         CommandContext context,

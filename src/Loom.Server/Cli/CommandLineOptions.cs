@@ -8,7 +8,8 @@ using Loom.Store.Options;
 namespace Loom.Server.Cli;
 
 /// <summary>
-/// The options that every client command takes, and the frame in which each runs: session, errors, exit code.
+/// Defines the options that every client command takes, and runs each command in the same way: it opens a
+/// <see cref="CommandSession"/>, prints any error, and returns the exit code.
 /// </summary>
 internal sealed class CommandLineOptions
 {
@@ -83,7 +84,10 @@ internal sealed class CommandLineOptions
 
     private Option[] OfConnection => [endpoints, named, timeout, certs, cacert, cert, key, skipVerify, user, password];
 
-    /// <summary>They belong to the root, so that they may stand before the command, as with etcdctl.</summary>
+    /// <summary>
+    /// Adds the shared options to the root command, so that they may also stand before the command's name, as with
+    /// etcdctl.
+    /// </summary>
     public void AddTo(Command root)
     {
         foreach (Option option in (Option[])[output, quiet, .. OfConnection])
@@ -93,7 +97,7 @@ internal sealed class CommandLineOptions
         }
     }
 
-    /// <summary>For a command that calls a member.</summary>
+    /// <summary>Sets the action of a command that calls a member, and returns the command.</summary>
     public Command SetAction(Command command, Func<ParseResult, CommandSession, Task<int>> action)
     {
         unused[command] = [];
@@ -101,7 +105,10 @@ internal sealed class CommandLineOptions
         return command;
     }
 
-    /// <summary>For a command that calls no member.</summary>
+    /// <summary>
+    /// Sets the action of a command that calls no member, and returns the command. Its help omits the connection
+    /// options.
+    /// </summary>
     public Command SetLocalAction(Command command, Func<ParseResult, CommandSession, Task<int>> action)
     {
         unused[SetAction(command, action)] = OfConnection;
@@ -109,8 +116,8 @@ internal sealed class CommandLineOptions
     }
 
     /// <summary>
-    /// The flags with which the user has named the cluster, each after a space, and without a password. A command that
-    /// Loom prints must have them too, or it would go to another cluster.
+    /// Returns the flags with which the user has named the cluster, each after a space, and without any password. A
+    /// command that Loom suggests must include them, or it would go to another cluster.
     /// </summary>
     public string ConnectionWords(ParseResult parsed)
     {
@@ -122,7 +129,10 @@ internal sealed class CommandLineOptions
         return string.Concat(words) + (parsed.GetValue(skipVerify) ? $" {skipVerify.Name}" : "");
     }
 
-    /// <summary>What the help of a command leaves out. A group of commands uses no option itself.</summary>
+    /// <summary>
+    /// Returns the shared options that the help of a command omits. A command that only groups others uses none of
+    /// them.
+    /// </summary>
     public Option[] UnusedBy(Command command) => unused.GetValueOrDefault(command) ?? [output, quiet, .. OfConnection];
 
     private async Task<int> RunAsync(
@@ -156,7 +166,7 @@ internal sealed class CommandLineOptions
         }
     }
 
-    /// <summary>What the command line itself says about the cluster.</summary>
+    /// <summary>Returns the connection settings that the flags give, without those of variables or contexts.</summary>
     public Connection Flags(ParseResult parsed) =>
         new Connection
         {
@@ -171,7 +181,10 @@ internal sealed class CommandLineOptions
             Password = ContextChoice.Text(parsed.GetValue(password)),
         }.OverFolder(ContextChoice.Text(parsed.GetValue(certs)));
 
-    /// <summary>What flags, variables and contexts say together.</summary>
+    /// <summary>
+    /// Returns the connection settings that flags, variables and contexts give together, and the name of the context
+    /// that is used, if any.
+    /// </summary>
     public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
         ContextChoice.Resolve(Flags(parsed), parsed.GetValue(named), context.Environment);
 
@@ -228,7 +241,7 @@ internal sealed class CommandLineOptions
     }
 }
 
-/// <summary>One run of a client command.</summary>
+/// <summary>Holds what one run of a client command needs: its client, its output and its progress line.</summary>
 internal sealed class CommandSession(
     CommandContext context,
     Lazy<CommandClient> client,
@@ -237,19 +250,24 @@ internal sealed class CommandSession(
     CancellationToken cancellationToken
 ) : IAsyncDisposable
 {
-    /// <summary>Made at its first use: a command that asks no member needs no context and no password.</summary>
+    /// <summary>
+    /// The client of the cluster. It is created on first use, so a command that calls no member needs no context and no
+    /// password.
+    /// </summary>
     public CommandClient Client => client.Value;
 
     public CommandContext Context => context;
 
-    /// <summary>Drawn only on a terminal. Clear it before data is written.</summary>
+    /// <summary>The progress line, which is drawn only on a terminal. Clear it before writing data.</summary>
     public ProgressLine Progress { get; } = new(context.Error, quiet ? static () => 0 : context.ErrorColumns);
 
     public DataWriter Data { get; } = data;
 
     public CancellationToken CancellationToken { get; } = cancellationToken;
 
-    /// <summary>Something for people, beside the data.</summary>
+    /// <summary>
+    /// Writes a line for people to standard error, apart from the data, unless <c>--quiet</c> is given.
+    /// </summary>
     public void Note(string text)
     {
         if (!quiet)
@@ -260,7 +278,8 @@ internal sealed class CommandSession(
     }
 
     /// <summary>
-    /// All of standard input. At a terminal a line says so: a command that just stands there looks broken.
+    /// Reads standard input to its end. On a terminal it first says so, because a command that waits silently looks
+    /// broken.
     /// </summary>
     public byte[] ReadInput()
     {

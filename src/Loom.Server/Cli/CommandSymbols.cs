@@ -2,14 +2,20 @@ using System.CommandLine;
 
 namespace Loom.Server.Cli;
 
-/// <summary>Each call adds its symbols to the command. The help lists them in the order of the calls.</summary>
+/// <summary>
+/// Shorthands that create an option or an argument, and add it to a command. The help lists them in the order of the
+/// calls.
+/// </summary>
 internal static class CommandSymbols
 {
     public static void AddOptions(this Command command, params Option[] options) => Array.ForEach(options, command.Add);
 
     public static Option<bool> Flag(this Command command, string name, string help) => command.Option<bool>(name, help);
 
-    /// <summary>The help shows <paramref name="helpName"/> for the value, and <paramref name="usual"/> as its default.</summary>
+    /// <summary>
+    /// Adds an option to the command, and returns it. The help shows <paramref name="helpName"/> for its value, and
+    /// <paramref name="usual"/> is its default.
+    /// </summary>
     public static Option<T> Option<T>(
         this Command command,
         string name,
@@ -31,7 +37,7 @@ internal static class CommandSymbols
         return argument;
     }
 
-    /// <summary>An argument that may be left out.</summary>
+    /// <summary>Adds an argument that may be omitted, and returns it.</summary>
     public static Argument<T> Optional<T>(this Command command, string name, string help) =>
         command.Argument<T>(name, help, ArgumentArity.ZeroOrOne);
 }

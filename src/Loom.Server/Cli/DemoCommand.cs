@@ -5,7 +5,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli;
 
-/// <summary><c>loom demo</c>: its options; what it does is in Demo/.</summary>
+/// <summary>Defines <c>loom demo</c> and parses its options. <see cref="DemoProgram"/> runs the demo.</summary>
 internal static class DemoCommand
 {
     private const double MinSeconds = 10;

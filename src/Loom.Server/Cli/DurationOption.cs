@@ -3,15 +3,19 @@ using Loom.Platform;
 
 namespace Loom.Server.Cli;
 
-/// <summary>An option that takes a duration. All of them read the same syntax, and refuse in the same words.</summary>
+/// <summary>
+/// An option whose value is a duration. All such options accept the same syntax, and report a wrong value in the same
+/// words.
+/// </summary>
 internal sealed class DurationOption : Option<string?>
 {
-    /// <summary>The longest whole number of days that a timer takes.</summary>
+    /// <summary>The max whole number of days that a .NET timer accepts.</summary>
     private static readonly TimeSpan TimerLimit = TimeSpan.FromDays(24);
 
-    /// <param name="name">With its dashes.</param>
-    /// <param name="help">What it is for.</param>
-    /// <param name="usual">The default, as a user writes it. Null: there is none.</param>
+    /// <summary>Creates the option.</summary>
+    /// <param name="name">The option's name, with its dashes.</param>
+    /// <param name="help">The option's description in the help.</param>
+    /// <param name="usual">The default as a user would write it, or null if there is none.</param>
     public DurationOption(string name, string help, string? usual = null)
         : base(name)
     {
@@ -24,7 +28,7 @@ internal sealed class DurationOption : Option<string?>
 
     public TimeSpan? Most { get; init; }
 
-    /// <summary>Of an option with a default.</summary>
+    /// <summary>Returns the given duration or the default. Call it only for an option that has a default.</summary>
     public TimeSpan Read(ParseResult parsed) => ReadIfGiven(parsed)!.Value;
 
     public TimeSpan? ReadIfGiven(ParseResult parsed)

@@ -5,8 +5,8 @@ using System.CommandLine.Invocation;
 namespace Loom.Server.Cli;
 
 /// <summary>
-/// <c>--help</c>. For <c>loom</c> itself it lists the commands in groups, on 24 lines of 80 columns. For a command it
-/// shows the library's text, without the shared options that the command does not use.
+/// Prints the text of <c>--help</c>. For <c>loom</c> itself it lists the commands in groups, on 24 lines of 80 columns.
+/// For a command it shows the text of System.CommandLine, without the shared options that the command does not use.
 /// </summary>
 internal sealed class HelpText(CommandGroup[] groups, CommandLineOptions common, HelpAction usual)
     : SynchronousCommandLineAction

@@ -3,7 +3,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli;
 
-/// <summary>Work of a command on files of this machine; its failures in the form of all others.</summary>
+/// <summary>
+/// Runs a command's work on files, and turns its failures into a <see cref="CommandException"/> like all others.
+/// </summary>
 internal static class LocalFiles
 {
     public static Task<T> RunAsync<T>(Func<T> work) => RunAsync(() => Task.Run(work));

@@ -9,12 +9,14 @@ using Loom.Store.Options;
 namespace Loom.Server.Cli;
 
 /// <summary>
-/// The client commands of <c>loom</c>. <c>serve</c> is here only for the help: <see cref="Program"/> hands it to its
-/// own parser.
+/// Parses and runs every command of <c>loom</c> except <c>serve</c>. That one is listed here only for the help, because
+/// <see cref="Program"/> passes it to its own parser.
 /// </summary>
 internal static class LoomCommandLine
 {
-    /// <summary>Words of etcdctl and other tools that <c>loom</c> lacks, and what does their work.</summary>
+    /// <summary>
+    /// Commands of etcdctl and other tools that <c>loom</c> lacks, each with a hint on what to use instead.
+    /// </summary>
     private static readonly Dictionary<string, string> OfOtherTools = new()
     {
         ["set"] = "use: loom put",
@@ -53,7 +55,8 @@ internal static class LoomCommandLine
             return ExitCode.Usage;
         }
 
-        // Signals are the commands' own: the library's two seconds would end a demo in the middle of its cleaning up.
+        // The commands handle signals themselves. System.CommandLine's timeout of two seconds would end a demo in the
+        // middle of its cleanup.
         InvocationConfiguration configuration = new()
         {
             Output = context.Output,
@@ -89,11 +92,13 @@ internal static class LoomCommandLine
         return root;
     }
 
-    /// <summary><c>loom help X</c> is <c>loom X --help</c>.</summary>
+    /// <summary>Rewrites <c>loom help X</c> as <c>loom X --help</c>, and returns other arguments unchanged.</summary>
     public static string[] WithHelpLast(string[] arguments) =>
         arguments is ["help", .. var command] ? [.. command, "--help"] : arguments;
 
-    /// <summary>One line with the word that was not understood, one with the nearest that would be.</summary>
+    /// <summary>
+    /// Prints a usage error: one line names the word that was not understood, and one suggests the nearest valid word.
+    /// </summary>
     private static void WriteUsageError(TextWriter error, ParseResult parsed)
     {
         string? first = UnknownCommand(parsed);
@@ -134,7 +139,10 @@ internal static class LoomCommandLine
         ErrorText.Write(error, what, near is null ? $"loom {path}--help shows the usage" : $"did you mean {near}?");
     }
 
-    /// <summary>The parser passes over an unknown first word if a command follows it, or <c>--help</c>.</summary>
+    /// <summary>
+    /// Returns the unknown word that stands where a command should, or null if there is none. The parser would skip
+    /// such a word if a command or <c>--help</c> follows it.
+    /// </summary>
     private static string? UnknownCommand(ParseResult parsed) =>
         parsed.UnmatchedTokens is [[not '-', ..] word, ..]
         && parsed.Tokens.TakeWhile(token => token.Type != TokenType.Command).Any(token => token.Value == word)
@@ -142,8 +150,8 @@ internal static class LoomCommandLine
             : null;
 
     /// <summary>
-    /// A misspelt option is taken for an argument that is still open: <c>get a --prefx</c> would read up to the key
-    /// "--prefx". After <c>--</c> anything is an argument.
+    /// Returns a misspelt option that the parser has taken for an argument, or null if there is none. Without this
+    /// check, <c>get a --prefx</c> would read up to the key "--prefx". After <c>--</c>, every word is an argument.
     /// </summary>
     private static string? OptionAsArgument(ParseResult parsed)
     {
@@ -162,7 +170,10 @@ internal static class LoomCommandLine
             ?.Value;
     }
 
-    /// <summary>The user has left out the group, as in "transfer-leadership". Null: not exactly one group has that name.</summary>
+    /// <summary>
+    /// Returns the full command for a subcommand whose group the user has left out, such as "member
+    /// transfer-leadership" for "transfer-leadership". Returns null unless exactly one group has that subcommand.
+    /// </summary>
     private static string? Below(Command command, string name) =>
         command.Subcommands.Where(group => group.Subcommands.Any(below => below.Name == name)).ToArray() is [var only]
             ? $"{only.Name} {name}"

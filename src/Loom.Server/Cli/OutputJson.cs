@@ -10,7 +10,9 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli;
 
-/// <summary>The JSON that commands print. A null is left out, unless its property says otherwise.</summary>
+/// <summary>
+/// The generated serializers for the JSON that commands print. A null is omitted, unless its property says otherwise.
+/// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

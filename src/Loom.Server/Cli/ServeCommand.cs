@@ -7,8 +7,8 @@ using Loom.Store.Options;
 namespace Loom.Server.Cli;
 
 /// <summary>
-/// <c>loom serve</c>. Its flags are etcd's, read as etcd reads them, so it has a parser of its own
-/// (<see cref="SettingSources"/>).
+/// Runs <c>loom serve</c>. It has a parser of its own, <see cref="SettingSources"/>, because its flags are etcd's and
+/// must be read as etcd reads them.
 /// </summary>
 internal static class ServeCommand
 {

@@ -7,8 +7,10 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli;
 
+/// <summary>The JSON output of <c>loom version</c>.</summary>
 internal sealed record VersionOutput(string Version, string EtcdApi, string Runtime) : IJsonOutput;
 
+/// <summary>Defines <c>loom version</c>, and writes the text that it shares with <c>loom serve --version</c>.</summary>
 internal static class VersionText
 {
     private static string Runtime =>

@@ -5,15 +5,15 @@ using Loom.Store.Model;
 namespace Loom.Server.Configuration;
 
 /// <summary>
-/// etcd's two flags of automatic compaction: a bare number is hours in the mode "periodic" and revisions in the mode
-/// "revision"; 0 is never.
+/// Parses etcd's two flags for automatic compaction. A bare number means hours in the mode "periodic", and revisions in
+/// the mode "revision". In both modes, 0 turns automatic compaction off.
 /// </summary>
 internal static class AutoCompactionText
 {
     public const string Mode = "auto-compaction-mode";
     public const string Retention = "auto-compaction-retention";
 
-    // A hundred years: beyond it is a mistake.
+    // A hundred years. A longer retention is surely a mistake.
     private const double LongestMilliseconds = 100 * 365.0 * 24 * 3_600_000;
 
     public static (TimeSpan Period, long Revisions) Parse(SettingSources sources)

@@ -4,9 +4,10 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>The URLs for clients. Unlike those for members, they may name Unix sockets.</summary>
+/// <summary>Reads the URLs at which a node serves clients. Unlike peer URLs, they may name Unix sockets.</summary>
 internal static class ClientUrls
 {
+    /// <summary>Reads the URLs of one setting, and separates those of TCP ports from those of Unix sockets.</summary>
     /// <exception cref="ConfigurationException">A URL is wrong.</exception>
     public static (IReadOnlyList<string> Ports, SocketUrl[] Sockets) Read(SettingSources sources, string setting)
     {
@@ -24,9 +25,13 @@ internal static class ClientUrls
     }
 
     /// <summary>
-    /// A wildcard address means nothing to a client, so the machine's name stands in for it. A socket means nothing on
-    /// another machine, so by default a member names it only if it has no port.
+    /// Returns the client URLs that this member advertises: those of <c>--advertise-client-urls</c>, or else those on
+    /// which it listens.
     /// </summary>
+    /// <remarks>
+    /// A wildcard address means nothing to a client, so the machine's name replaces it. A socket means nothing on
+    /// another machine, so by default a member advertises sockets only if it has no port.
+    /// </remarks>
     public static IReadOnlyList<string> Advertised(
         SettingSources sources,
         IReadOnlyList<string> ports,

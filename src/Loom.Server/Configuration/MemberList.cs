@@ -2,13 +2,14 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>The members that the flags list, and this member among them.</summary>
+/// <summary>Reads the list of members from <c>--initial-cluster</c>, and finds this member in it.</summary>
 internal static class MemberList
 {
-    /// <summary>
-    /// Without a list, a member that has a peer URL is a cluster of one that others may join. Without either it is
-    /// alone: no list, and no entry.
-    /// </summary>
+    /// <summary>Returns the initial members of the cluster, and this member's entry among them.</summary>
+    /// <remarks>
+    /// Without a list, a member that has a peer URL is a cluster of one that others may join. With neither a list nor a
+    /// peer URL, the result is an empty list and no entry.
+    /// </remarks>
     /// <exception cref="ConfigurationException">The flags contradict each other.</exception>
     public static (IReadOnlyList<InitialMember> All, InitialMember? Self) Read(SettingSources sources)
     {
@@ -43,8 +44,9 @@ internal static class MemberList
     }
 
     /// <summary>
-    /// <c>etcdctl member add</c> prints a member that was added before and has not started yet as <c>=url</c>. Who joins
-    /// can do without it.
+    /// Returns the text of <c>--initial-cluster</c>. For a member that joins, it drops the entries without a name,
+    /// which that member does not need. <c>etcdctl member add</c> prints such an entry, <c>=url</c>, for a member that
+    /// was added earlier and has not started yet.
     /// </summary>
     private static string Listed(SettingSources sources)
     {
@@ -66,8 +68,9 @@ internal static class MemberList
     }
 
     /// <summary>
-    /// A member that joins a running cluster may say its datacenter by a flag of its own: etcd's list, as
-    /// <c>etcdctl member add</c> prints it, has none. Members that form a cluster must all know it, from the list.
+    /// Applies <c>--datacenter</c> to this member's entry, if the member joins a running cluster and the list names no
+    /// datacenter for it. The list that <c>etcdctl member add</c> prints has no datacenters. Members that form a new
+    /// cluster cannot use this, because they must all learn each other's datacenters from the list.
     /// </summary>
     private static (IReadOnlyList<InitialMember>, InitialMember?) Placed(
         IReadOnlyList<InitialMember> listed,

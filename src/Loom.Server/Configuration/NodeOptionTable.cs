@@ -2,7 +2,10 @@ using Loom.Raft.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>Options that only a node has: those of <see cref="ServeSettings"/> itself.</summary>
+/// <summary>
+/// The default, bounds and help text of each option that only a node has, and an embedded store does not.
+/// <see cref="ServeSettings"/> holds most of their values.
+/// </summary>
 internal static class NodeOptionTable
 {
     public static TextOption ListenClientUrls { get; } =

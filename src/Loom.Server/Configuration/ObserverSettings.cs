@@ -2,7 +2,9 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>The settings that make a node an observer, and those that an observer refuses.</summary>
+/// <summary>
+/// Reads the settings that make a node an observer, and refuses the settings that only a member can use.
+/// </summary>
 internal static class ObserverSettings
 {
     private static readonly (string Why, string[] Names)[] OfMembers =
@@ -47,7 +49,9 @@ internal static class ObserverSettings
         ),
     ];
 
-    /// <summary>Empty: the node is a member.</summary>
+    /// <summary>
+    /// Returns the peer URLs of <c>--seeds</c> if the node is an observer, or an empty list if it is a member.
+    /// </summary>
     /// <exception cref="ConfigurationException">The settings mix an observer and a member.</exception>
     public static IReadOnlyList<string> ReadSeeds(SettingSources sources)
     {

@@ -5,12 +5,12 @@ using Loom.Store.Options;
 namespace Loom.Server.Configuration;
 
 /// <summary>
-/// Variables that begin as settings do and are none: those of the client commands and tests, and those that Kubernetes
-/// makes for each service.
+/// Recognizes environment variables that start with <c>LOOM_</c> or <c>ETCD_</c> but are not settings of a node: those
+/// of the client commands and the tests, and those that Kubernetes creates for each service.
 /// </summary>
 internal static partial class OtherVariables
 {
-    /// <summary>Of the client commands.</summary>
+    /// <summary>The variables that the client commands read, without their prefix.</summary>
     private static readonly string[] OfClients =
     [
         "ENDPOINTS",
@@ -29,7 +29,7 @@ internal static partial class OtherVariables
     [
         .. OfClients,
         "UNSUPPORTED_ARCH",
-        // What loom lock and loom watch tell their command, which may be loom again.
+        // loom lock and loom watch set these for their command, which may be loom again.
         "LOCK_KEY",
         "LOCK_LEASE",
         "LOCK_REV",
@@ -39,7 +39,7 @@ internal static partial class OtherVariables
         "WATCH_PREVIOUS_VALUE",
         "WATCH_REVISION",
         "WATCH_VALUE",
-        // Of our tests and benchmarks, which start nodes.
+        // These belong to our tests and benchmarks, which start nodes.
         "APP",
         "BENCH_DIR",
         "CALLS",
@@ -52,13 +52,17 @@ internal static partial class OtherVariables
         "SEED",
     ];
 
-    /// <param name="suffix">The name without LOOM_ or ETCD_.</param>
+    /// <summary>
+    /// Returns whether a variable is known to be no setting of a node, so that the node ignores it without a warning.
+    /// </summary>
+    /// <param name="suffix">The variable's name without <c>LOOM_</c> or <c>ETCD_</c>.</param>
     public static bool IsKnown(string suffix) => Known.Contains(suffix);
 
     /// <summary>
-    /// A variable that is nearly one of the client commands, and the right one; null: there is none. Ignored, it would
-    /// send a write to another cluster.
+    /// Looks for a variable whose name is a misspelling of one that the client commands read. If it were ignored, a
+    /// write could go to the wrong cluster.
     /// </summary>
+    /// <returns>The misspelt name and the right one, or null if there is no such variable.</returns>
     public static (string Variable, string Near)? MisspeltForClients(IDictionary environment)
     {
         const string Prefix = "LOOM_";
@@ -83,7 +87,10 @@ internal static partial class OtherVariables
         return null;
     }
 
-    /// <summary>A service called loom gives each container LOOM_SERVICE_HOST, LOOM_PORT=tcp://… and more.</summary>
+    /// <summary>
+    /// Returns whether a variable looks like one that Kubernetes creates for a service. A service named loom gives each
+    /// container <c>LOOM_SERVICE_HOST</c>, <c>LOOM_PORT=tcp://…</c> and more.
+    /// </summary>
     public static bool IsOfKubernetes(string suffix, string value) =>
         suffix == "PORT" ? value.Contains("://", StringComparison.Ordinal) : OfService().IsMatch(suffix);
 

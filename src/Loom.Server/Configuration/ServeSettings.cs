@@ -7,44 +7,44 @@ using Loom.Store.Options;
 namespace Loom.Server.Configuration;
 
 /// <summary>
-/// The settings of a node, checked: what <see cref="SettingSources"/> gathered, in types. Each fault is one sentence
-/// with its fix.
+/// The validated, typed settings of a node. <see cref="From"/> builds them from the texts that
+/// <see cref="SettingSources"/> has gathered, and reports a wrong setting in one sentence with its fix.
 /// </summary>
 internal sealed record ServeSettings
 {
-    /// <summary>What the store of this node is opened with.</summary>
+    /// <summary>The options with which this node opens its store.</summary>
     public LoomOptions Store { get; init; } = new();
 
-    /// <summary>Those of <c>--listen-client-urls</c> that are http or https.</summary>
+    /// <summary>The http and https URLs of <c>--listen-client-urls</c>.</summary>
     public IReadOnlyList<string> ListenClientUrls { get; init; } = [NodeOptionTable.ListenClientUrls.Default];
 
-    /// <summary>The others of <c>--listen-client-urls</c>.</summary>
+    /// <summary>The Unix sockets of <c>--listen-client-urls</c>.</summary>
     public IReadOnlyList<SocketUrl> ListenSockets { get; init; } = [];
 
-    /// <summary>Where metrics and health checks are served alone.</summary>
+    /// <summary>The URLs that serve only the metrics and the health checks.</summary>
     public IReadOnlyList<string> ListenMetricsUrls { get; init; } = [];
 
     public EtcdLimits Limits { get; init; } = new();
 
-    /// <summary>/metrics has the times of calls too.</summary>
+    /// <summary>Whether <c>/metrics</c> also reports the durations of calls.</summary>
     public bool ExtensiveMetrics { get; init; }
 
-    /// <summary>Null: no traces are sent.</summary>
+    /// <summary>Where and how the node sends traces, or null if it sends none.</summary>
     public TracingSettings? Tracing { get; init; }
 
-    /// <summary>The JSON gateway.</summary>
+    /// <summary>Whether the node also serves etcd's API as JSON, under <c>/v3/</c>.</summary>
     public bool EnableGateway { get; init; } = true;
 
-    /// <summary>The dashboard at /loom.</summary>
+    /// <summary>Whether the node serves the dashboard at <c>/loom</c>.</summary>
     public bool EnableDashboard { get; init; } = true;
 
-    /// <summary>Origins whose pages may call; *: all.</summary>
+    /// <summary>The origins whose web pages may call this node from a browser (CORS). <c>*</c> allows all.</summary>
     public IReadOnlyList<string> Cors { get; init; } = [];
 
-    /// <summary>Host names that HTTP requests without TLS may name; *: all.</summary>
+    /// <summary>The host names that an HTTP request without TLS may name. <c>*</c> allows all.</summary>
     public IReadOnlyList<string> HostWhitelist { get; init; } = ["*"];
 
-    /// <summary>What clients are told.</summary>
+    /// <summary>The version of etcd that the node reports to clients.</summary>
     public EtcdVersion EtcdVersion { get; init; } = EtcdVersion.Default;
 
     public int MaxConcurrentStreams { get; init; } = NodeOptionTable.MaxConcurrentStreams.Default;
@@ -53,18 +53,24 @@ internal sealed record ServeSettings
 
     public TimeSpan KeepAliveTimeout { get; init; } = NodeOptionTable.KeepAliveTimeout.Default;
 
-    /// <summary>TLS of the https URLs of clients; null: there are none.</summary>
+    /// <summary>The TLS options for the client URLs that use TLS, or null if none does.</summary>
     public TlsOptions? ClientTls { get; init; }
 
-    /// <summary>The pair of <see cref="ClientTls"/> is made where there is none.</summary>
+    /// <summary>
+    /// Whether the node creates a self-signed certificate and key for <see cref="ClientTls"/> if it has none.
+    /// </summary>
     public bool ClientAutoTls { get; init; }
 
-    /// <summary>The pair of <see cref="LoomOptions.PeerTls"/> is made where there is none.</summary>
+    /// <summary>
+    /// Whether the node creates a self-signed certificate and key for <see cref="LoomOptions.PeerTls"/> if it has none.
+    /// </summary>
     public bool PeerAutoTls { get; init; }
 
     public int SelfSignedYears { get; init; } = NodeOptionTable.SelfSignedYears.Default;
 
-    /// <summary>Tokens are signed, as etcd's of the kind jwt; null: they are simple.</summary>
+    /// <summary>
+    /// How authentication tokens are signed, as with etcd's token type <c>jwt</c>, or null for simple tokens.
+    /// </summary>
     public SignedTokens? SignedTokens { get; init; }
 
     public LogLevel LogLevel { get; init; } = LogLevel.Information;
@@ -72,16 +78,21 @@ internal sealed record ServeSettings
     /// <summary>Whether each line of the log is a JSON object.</summary>
     public bool LogsJson { get; init; }
 
-    /// <summary>Stop when standard input ends: a node that a demo or test started must not outlive it.</summary>
+    /// <summary>
+    /// Whether the node stops when its standard input ends, so that it does not outlive the demo or test that started
+    /// it.
+    /// </summary>
     public bool ExitWithInput { get; init; }
 
-    /// <summary>This node is one of <c>loom demo</c>, and runs its jobs.</summary>
+    /// <summary>Whether this node belongs to <c>loom demo</c>, and runs the demo's jobs.</summary>
     public bool RunsDemoWorker { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <param name="sources">What was given.</param>
-    /// <param name="serves">False: members are only named, as by a restore, so https needs no certificate.</param>
+    /// <summary>Parses and validates all settings of a node.</summary>
+    /// <param name="sources">The texts of the flags, variables and configuration file.</param>
+    /// <param name="serves">False if the settings only name the members, as in a restore. An https peer URL then needs
+    /// no certificate.</param>
     /// <exception cref="ConfigurationException">A setting is wrong.</exception>
     public static ServeSettings From(SettingSources sources, bool serves = true)
     {
@@ -158,7 +169,10 @@ internal sealed record ServeSettings
         };
     }
 
-    /// <summary>An empty list is etcd's for "all".</summary>
+    /// <summary>
+    /// Splits a comma-separated list, and returns <paramref name="none"/> if it is empty. The caller chooses that
+    /// value, because in etcd an empty list means "all".
+    /// </summary>
     private static string[] Words(string text, string[] none) =>
         text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is { Length: > 0 } words
             ? words
@@ -209,8 +223,8 @@ internal sealed record ServeSettings
     }
 
     /// <summary>
-    /// Clients and members need a port each. Found out only when the client port opens, the cluster would have formed
-    /// with addresses that cannot stay.
+    /// Throws if a client URL and a peer URL use the same port. If we noticed that only when the client port opens, the
+    /// cluster would already have formed with addresses that cannot stay.
     /// </summary>
     private static void CheckApart(IReadOnlyList<string> clients, (string Setting, IReadOnlyList<string> Urls) members)
     {

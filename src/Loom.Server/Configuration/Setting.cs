@@ -14,61 +14,66 @@ internal enum SettingKind
     /// <summary>A number of bytes.</summary>
     Bytes,
 
-    /// <summary>A duration; a number without a unit is milliseconds, as etcd's.</summary>
+    /// <summary>A duration. As in etcd, a number without a unit means milliseconds.</summary>
     Milliseconds,
 
-    /// <summary>A duration; a number without a unit is seconds, as etcd's.</summary>
+    /// <summary>A duration. As in etcd, a number without a unit means seconds.</summary>
     Seconds,
 
-    /// <summary>A duration with a unit, as Go's: "5s", "2h".</summary>
+    /// <summary>A duration with a unit, in Go's format, such as "5s" or "2h".</summary>
     Duration,
 }
 
 /// <summary>What Loom does with a setting.</summary>
 internal enum SettingUse
 {
-    /// <summary>It works.</summary>
+    /// <summary>The setting takes effect, and the help lists it.</summary>
     Works,
 
-    /// <summary>It works and is not shown in the help: for tests and the demo.</summary>
+    /// <summary>The setting takes effect, but the help omits it, because it is for tests and the demo.</summary>
     Hidden,
 
     /// <summary>
-    /// etcd's, without a meaning here: accepted with a warning, so that unit files written for etcd start.
+    /// The setting is etcd's and has no meaning in Loom. It is accepted with a warning, so that unit files written for
+    /// etcd still start.
     /// </summary>
     Ignored,
 
     /// <summary>
-    /// etcd's, and ignoring it would break what the operator asked for (encryption, recovery): refused unless it is
-    /// off.
+    /// The setting is etcd's, and ignoring it would break what the operator asked for, such as encryption or recovery.
+    /// The node refuses to start unless the setting is off.
     /// </summary>
     Refused,
 }
 
 /// <summary>
-/// One setting of <c>loom serve</c>: the same name is the flag, the variable (LOOM_DATA_DIR, ETCD_DATA_DIR) and the key
-/// in the file.
+/// Describes one setting of <c>loom serve</c>. One name serves as the flag, the variable (<c>LOOM_DATA_DIR</c>,
+/// <c>ETCD_DATA_DIR</c>) and the key in the configuration file.
 /// </summary>
 /// <param name="Name">The name, as the flag without its dashes.</param>
 /// <param name="Kind">What its text must be.</param>
 /// <param name="Use">What Loom does with it.</param>
 /// <param name="Default">Its default.</param>
-/// <param name="Help">One line for the help; for a refused one the fix.</param>
+/// <param name="Help">One line for the help. For a refused setting, it is the fix that the error names.</param>
 internal sealed record Setting(string Name, SettingKind Kind, SettingUse Use, string Default, string Help)
 {
     public string Variable { get; } = Name.Replace('-', '_').ToUpperInvariant();
 
-    /// <summary>The number or duration that it sets, with its bounds; null: a text or a switch.</summary>
+    /// <summary>
+    /// The numeric or duration option behind this setting, with its bounds. It is null for a text or a switch.
+    /// </summary>
     public OptionEntry? Option { get; init; }
 
-    /// <summary>Which numbers or durations are allowed; empty: all.</summary>
+    /// <summary>The allowed range of numbers or durations, in words. It is empty if every value is allowed.</summary>
     public string Bounds { get; private init; } = "";
 
-    /// <summary>A flag that sets a text: default and help are those of the option.</summary>
+    /// <summary>Creates a text setting that takes its default and its help from the option.</summary>
     public static Setting Of(string name, TextOption option) =>
         new(name, SettingKind.Text, SettingUse.Works, option.Default, option.Help);
 
-    /// <summary>A flag that sets a number or a duration: default, bounds and help are those of the option.</summary>
+    /// <summary>
+    /// Creates a numeric or duration setting that takes its default, its bounds and its help from the option.
+    /// </summary>
     public static Setting Of<T>(string name, SettingKind kind, RangeOption<T> option)
         where T : struct, IComparable<T> =>
         new(name, kind, SettingUse.Works, Write(option.Default), option.Help)
@@ -77,7 +82,7 @@ internal sealed record Setting(string Name, SettingKind Kind, SettingUse Use, st
             Bounds = option.BoundsIn(Write),
         };
 
-    /// <summary>A value as a flag takes it.</summary>
+    /// <summary>Formats a value as it would be written after a flag.</summary>
     public static string Write<T>(T value) =>
         value is TimeSpan duration
             ? GoDuration.Write(duration)

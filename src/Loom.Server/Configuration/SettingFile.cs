@@ -7,15 +7,15 @@ using YamlDotNet.RepresentationModel;
 namespace Loom.Server.Configuration;
 
 /// <summary>
-/// The file of <c>--config-file</c>: etcd's YAML, or JSON. Keys are the names of flags; etcd has those of TLS in two
-/// sections of their own.
+/// Reads the file of <c>--config-file</c>, which is YAML as in etcd, or JSON. Its keys are the names of flags, except
+/// that etcd puts the TLS settings into two sections of their own.
 /// </summary>
 internal static class SettingFile
 {
     private const string ClientSection = "client-transport-security";
     private const string PeerSection = "peer-transport-security";
 
-    /// <summary>Settings by the name of their flag.</summary>
+    /// <summary>Returns each setting of the file as the name of its flag and its value as text.</summary>
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
     public static IEnumerable<(string Name, string Text)> Read(string path, Func<string, string> readFile)
     {
@@ -87,7 +87,9 @@ internal static class SettingFile
             _ => name,
         };
 
-    /// <summary>All values as text, which is what flags take.</summary>
+    /// <summary>
+    /// Returns a value of the file as the text that its flag would take. A list is joined with commas.
+    /// </summary>
     private static string Text(string path, KeyValuePair<YamlNode, YamlNode> setting) =>
         setting.Value switch
         {

@@ -5,10 +5,13 @@ using Loom.Raft.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>Reads settings that are numbers or durations. Their bounds are those of <see cref="Setting.Option"/>.</summary>
+/// <summary>
+/// Parses the settings that are numbers or durations, and checks them against the bounds of their
+/// <see cref="Setting.Option"/>.
+/// </summary>
 internal static class SettingNumbers
 {
-    /// <summary>Of a setting that is a number.</summary>
+    /// <summary>Parses a setting that is a whole number, and checks its bounds.</summary>
     public static T Number<T>(this SettingSources sources, string name)
         where T : struct, IBinaryInteger<T>
     {
@@ -19,13 +22,14 @@ internal static class SettingNumbers
             throw sources.Bad(name, text, setting.Kind == SettingKind.Bytes ? "a number of bytes" : "a whole number");
         }
 
-        // etcd's default for streams is beyond our numbers and means "no limit", as our largest number does.
+        // etcd's default for streams does not fit into an int. It means "no limit", as our largest number does, so we
+        // saturate.
         T value = T.CreateSaturating(number);
         RangeOption<T> option = (RangeOption<T>)setting.Option!;
 
-        // A unit file may raise the operations of a transaction further than we do: the node starts with its own limit
-        // and says so. The size of a request is not cut in silence like that: an application that was promised larger
-        // values would find out by lost writes.
+        // A unit file for etcd may allow more operations in a transaction than Loom does. The node then starts with its
+        // own limit, and warns. We do not lower the size of a request like that, because an application that was
+        // promised larger values would find out only when its writes fail.
         if (name == "max-txn-ops" && option.IsTooLarge(value))
         {
             sources.Warn($"--{name} is {text}{sources.Origin(name)}; the limit here is {option.Most}, which is used");
@@ -35,7 +39,7 @@ internal static class SettingNumbers
         return Within(sources, name, text, option, value);
     }
 
-    /// <summary>Of a setting that is a duration.</summary>
+    /// <summary>Parses a setting that is a duration, and checks its bounds.</summary>
     public static TimeSpan Duration(this SettingSources sources, string name)
     {
         Setting setting = SettingTable.Find(name)!;

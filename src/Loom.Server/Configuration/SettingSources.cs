@@ -4,18 +4,23 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>A value and where it came from, in words for messages.</summary>
+/// <summary>
+/// The text of a setting, and its origin (a flag, a variable or a key in the file) in words for messages.
+/// </summary>
 internal readonly record struct SettingValue(string Text, string Origin);
 
 /// <summary>
-/// Gathers the settings of <c>loom serve</c>: flag, then LOOM_*, then ETCD_*, then the file, then the default.
-/// Flags are read as Go's flag package reads them (etcd's unit files rely on it): <c>-name x</c>, <c>--name x</c>,
-/// <c>--name=x</c>, a switch takes its value only after
-/// '=', and the last value of a repeated flag wins.
+/// Gathers the settings of <c>loom serve</c> as text. A flag wins over a <c>LOOM_*</c> variable, which wins over an
+/// <c>ETCD_*</c> variable, then the configuration file, then the default.
 /// </summary>
+/// <remarks>
+/// Flags are read as Go's flag package reads them, because unit files written for etcd rely on that. <c>-name x</c>,
+/// <c>--name x</c> and <c>--name=x</c> all work, a switch takes a value only after '=', and the last value of a
+/// repeated flag wins.
+/// </remarks>
 internal sealed class SettingSources
 {
-    /// <summary>The origin of the settings that --certs stands for.</summary>
+    /// <summary>The <see cref="SettingValue.Origin"/> of the settings that <c>--certs</c> implies.</summary>
     public const string CertificateFolder = "the folder of --certs";
 
     private readonly Dictionary<string, SettingValue> values = new(StringComparer.Ordinal);
@@ -24,12 +29,15 @@ internal sealed class SettingSources
 
     private SettingSources(IDictionary environment) => this.environment = environment;
 
-    /// <summary>One line each, for stderr.</summary>
+    /// <summary>The warnings about the settings, one line each, to be printed on standard error.</summary>
     public IReadOnlyList<string> Warnings => warnings;
 
     public bool HelpAsked { get; private set; }
 
-    /// <summary>Only a flag asks for it: a variable or a file must not keep a node from starting.</summary>
+    /// <summary>
+    /// Whether <c>--check</c> was given, which validates the settings and starts no node. It exists only as a flag,
+    /// because a variable or a file must not keep a node from starting.
+    /// </summary>
     public bool CheckAsked { get; private set; }
 
     public bool VersionAsked { get; private set; }
@@ -64,38 +72,43 @@ internal sealed class SettingSources
         return sources;
     }
 
-    /// <summary>The value that was given, or null.</summary>
+    /// <summary>Returns the value that was given for a setting, with its origin, or null if none was given.</summary>
     public SettingValue? Find(string name) => values.TryGetValue(name, out SettingValue value) ? value : null;
 
     /// <summary>
-    /// The value that was given, or the default. An empty value counts as not given, as in etcd's environment files.
+    /// Returns the value that was given, or the default. An empty value counts as not given, as in etcd's environment
+    /// files.
     /// </summary>
     public string Text(string name) =>
         Find(name) is { Text.Length: > 0 } given ? given.Text : SettingTable.Find(name)!.Default;
 
     public bool IsGiven(string name) => Find(name) is { Text.Length: > 0 };
 
-    /// <summary>One of the OTEL_ variables, which have no flag of the same name. Null: it is not set, or empty.</summary>
+    /// <summary>
+    /// Returns the value of an <c>OTEL_</c> variable, or null if it is unset or empty. These have no flag of the same
+    /// name.
+    /// </summary>
     public string? OpenTelemetry(string variable) => environment[variable] is string { Length: > 0 } text ? text : null;
 
-    /// <summary>Of a switch.</summary>
+    /// <summary>Returns whether a Boolean setting is true.</summary>
     public bool IsOn(string name) => ParseBoolean(Text(name)) == true;
 
-    /// <summary>Of a setting with two values.</summary>
+    /// <summary>Returns the value of a setting that allows only two values, and throws if it is neither.</summary>
     public string OneOf(string name, string first, string second)
     {
         string text = Text(name);
         return text == first || text == second ? text : throw Bad(name, text, $"{first} or {second}");
     }
 
-    /// <summary>One more line for stderr.</summary>
+    /// <summary>Adds a line to <see cref="Warnings"/>.</summary>
     public void Warn(string text) => warnings.Add(text);
 
     public ConfigurationException Bad(string name, string text, string expected) =>
         new($"--{name} is '{text}'{Origin(name)}; it must be {expected}", $"set --{name} to {expected}");
 
     /// <summary>
-    /// " (from ETCD_NAME)" when the value did not come from a flag: the reader should look in the right place.
+    /// Returns a note for a message, such as " (from ETCD_NAME)", so that the reader looks in the right place. It is
+    /// empty if the value came from a flag or was not given.
     /// </summary>
     public string Origin(string name) =>
         Find(name) is { } value && !value.Origin.StartsWith('-') ? $" (from {value.Origin})" : "";
@@ -158,7 +171,10 @@ internal sealed class SettingSources
         }
     }
 
-    /// <summary>The native runtime ignores such a limit in silence (findings/native-aot-hex-prefix.sh).</summary>
+    /// <summary>
+    /// Warns of a heap limit that starts with <c>0x</c>, because the native runtime silently ignores it
+    /// (findings/native-aot-hex-prefix.sh).
+    /// </summary>
     private void CheckHeapLimit()
     {
         const string Variable = "DOTNET_GCHeapHardLimit";
@@ -205,8 +221,9 @@ internal sealed class SettingSources
     }
 
     /// <summary>
-    /// Images, charts and scripts set variables of their own, such as LOOM_VERSION. Only a misspelt setting ends the
-    /// start. Any other variable is ignored with a warning, as etcd does.
+    /// Handles a variable that has our prefix but is no setting. If it looks like a misspelt setting, the start fails.
+    /// Any other is ignored with a warning, as etcd does, because images, charts and scripts set variables of their
+    /// own, such as <c>LOOM_VERSION</c>.
     /// </summary>
     private void TakeUnknown(string prefix, string variable)
     {
@@ -235,7 +252,10 @@ internal sealed class SettingSources
         }
     }
 
-    /// <summary>The folder stands for these settings. One that is given by itself wins.</summary>
+    /// <summary>
+    /// Sets the TLS settings that <c>--certs</c> implies, from the files of its folder. A setting that is given
+    /// explicitly wins.
+    /// </summary>
     private void ReadCertificateFolder(string folder)
     {
         (string Name, string Text)[] implied =
@@ -281,9 +301,10 @@ internal sealed class SettingSources
         }
     }
 
-    /// <param name="what">As the user wrote it.</param>
-    /// <param name="name">Without what stands before it.</param>
-    /// <param name="before">What stands before a setting there: in a file nothing.</param>
+    /// <summary>Returns the error for an unknown setting, which suggests the nearest known name.</summary>
+    /// <param name="what">The setting as the user wrote it.</param>
+    /// <param name="name">The bare name, without dashes before it.</param>
+    /// <param name="before">The prefix for the suggested name: two dashes for a flag, and nothing in a file.</param>
     private static ConfigurationException Unknown(string what, string name, string before)
     {
         string? near = Spelling.Nearest(
@@ -296,7 +317,7 @@ internal sealed class SettingSources
         );
     }
 
-    /// <summary>Go's strconv.ParseBool.</summary>
+    /// <summary>Parses a Boolean as Go's <c>strconv.ParseBool</c> does. Returns null if the text is none.</summary>
     internal static bool? ParseBoolean(string text) =>
         text switch
         {

@@ -220,7 +220,7 @@ internal static class SettingTable
         ),
         new("demo-worker", SettingKind.Boolean, Hidden, "false", "run the jobs of loom demo in this node"),
         new("test-peer-delay", Text, Hidden, "", "DC=MS,...: round-trip time to add to frames from that datacenter"),
-        // etcd's, without a meaning here
+        // These flags of etcd have no meaning in Loom.
         .. Ignore(
             Text,
             "wal-dir",
@@ -270,11 +270,12 @@ internal static class SettingTable
             "experimental-downgrade-check-time",
             "client-cert-file",
             "client-key-file",
-            // of 3.6
+            // New in etcd 3.6
             "downgrade-check-time",
             "feature-gates"
         ),
-        // As flags, switches take no value of their own ("--debug", "--debug=false"), so the parser must know them.
+        // Ignored switches are listed apart, because they do not consume the next argument ("--debug",
+        // "--debug=false").
         .. Ignore(
             SettingKind.Boolean,
             "initial-election-tick-advance",
@@ -297,11 +298,11 @@ internal static class SettingTable
             "experimental-txn-mode-write-with-shared-buffer",
             "experimental-memory-mlock",
             "experimental-stop-grpc-service-on-defrag",
-            // of 3.6
+            // New in etcd 3.6
             "disable-log-sampling",
             "peer-skip-client-san-verification"
         ),
-        // etcd's, where ignoring would break a promise
+        // These flags of etcd are refused, because ignoring them would break a promise to the operator.
         .. Refuse("name the CA in --trusted-ca-file", "ca-file"),
         .. Refuse("name the CA in --peer-trusted-ca-file", "peer-ca-file"),
         .. Refuse(NoRevocation, "client-crl-file", "peer-crl-file"),

@@ -5,14 +5,18 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>etcd's <c>--auth-token jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=10m</c>.</summary>
+/// <summary>
+/// Parses etcd's setting for signed tokens: <c>--auth-token
+/// jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=10m</c>.
+/// </summary>
 internal static class SignedTokensText
 {
     private const string Example = "write jwt,sign-method=RS256,priv-key=FILE, with pub-key=FILE and ttl=10m if wanted";
     private static readonly string[] Options = ["sign-method", "priv-key", "pub-key", "ttl"];
     private static readonly TimeSpan DefaultTimeToLive = TimeSpan.FromMinutes(5);
 
-    /// <exception cref="ConfigurationException">What is wrong in it, or in a file that it names.</exception>
+    /// <summary>Parses the value of <c>--auth-token</c>, and loads the key files that it names.</summary>
+    /// <exception cref="ConfigurationException">The text is wrong, or a file that it names cannot be used.</exception>
     public static SignedTokens Read(string text, string origin)
     {
         Dictionary<string, string> given = new(StringComparer.Ordinal);

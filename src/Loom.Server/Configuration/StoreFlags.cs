@@ -3,7 +3,9 @@ using Loom.Store.Model;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>The flags that the rows of <see cref="StoreOptionTable"/> define. The type of an option decides how it is read.</summary>
+/// <summary>
+/// Derives flags from the rows of <see cref="StoreOptionTable"/>. The type of an option decides how its flag is parsed.
+/// </summary>
 internal static class StoreFlags
 {
     private static IEnumerable<OptionRow> Rows =>
@@ -11,6 +13,7 @@ internal static class StoreFlags
 
     public static IReadOnlyList<Setting> All { get; } = [.. Rows.Select(row => Describe(row, row.Flag!))];
 
+    /// <summary>Parses each of these flags, and stores its value in <paramref name="options"/>.</summary>
     /// <exception cref="Store.Options.ConfigurationException">A flag is wrong.</exception>
     public static void Read(SettingSources sources, LoomOptions options)
     {

@@ -6,15 +6,16 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>The settings of a node that are options of its store.</summary>
+/// <summary>Turns the settings of a node into the options of its store.</summary>
 internal static class StoreSettings
 {
     private const string WatchProgressOfEtcd = "experimental-watch-progress-notify-interval";
 
-    /// <param name="sources">What was given.</param>
-    /// <param name="cluster">All members; empty: a cluster of one.</param>
-    /// <param name="self">This member's entry there.</param>
-    /// <param name="limits">What clients may send.</param>
+    /// <summary>Builds the options of the store, and checks that they fit together.</summary>
+    /// <param name="sources">The texts of the flags, variables and configuration file.</param>
+    /// <param name="cluster">All initial members, or an empty list for a cluster of one.</param>
+    /// <param name="self">This member's entry in that list.</param>
+    /// <param name="limits">The limits on what clients may send.</param>
     /// <exception cref="ConfigurationException">A setting is wrong.</exception>
     public static LoomOptions Read(
         SettingSources sources,
@@ -28,7 +29,7 @@ internal static class StoreSettings
         {
             Datacenter = DatacenterOf(self, sources),
 
-            // A cluster that lists only this member is a cluster of one: it opens no peer port.
+            // With an empty list, this member forms a cluster of one.
             InitialCluster = cluster,
             JoinOnly = sources.OneOf("initial-cluster-state", "new", "existing") == "existing",
             FormsWithStandbys = sources.IsOn("form-with-standbys"),
@@ -59,7 +60,7 @@ internal static class StoreSettings
             options.WatchProgressInterval = sources.Duration(WatchProgressOfEtcd);
         }
 
-        // As etcd's.
+        // etcd computes its request timeout by the same formula.
         options.RequestTimeout = TimeSpan.FromSeconds(5) + (2 * options.ElectionTimeout);
         return options;
     }
@@ -87,8 +88,8 @@ internal static class StoreSettings
             );
         }
 
-        // A member without a datacenter in the list stands in one of its own name. The flags do not claim that: it may
-        // have been added to another one, and then the cluster's word counts.
+        // If the list names no datacenter for a member, its datacenter is its own name. We do not pass that default on
+        // as a claim: the member may have been added to another datacenter, and then the cluster's record counts.
         return given ?? (self?.Datacenter == self?.Name ? null : self?.Datacenter);
     }
 
@@ -147,7 +148,7 @@ internal static class StoreSettings
                 throw sources.Bad("test-peer-delay", text, "DC=MS,DC=MS");
             }
 
-            // Both ends hold what they receive, so each holds half of the round trip.
+            // Both ends delay what they receive, so each adds half of the round trip.
             delays[part[..equals]] = TimeSpan.FromMilliseconds(roundTrip / 2);
         }
 

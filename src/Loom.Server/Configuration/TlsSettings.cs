@@ -5,11 +5,11 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 
-/// <summary>
-/// etcd's flags for TLS, of clients or (with "peer-" before the names) of members. As in etcd the scheme of each URL
-/// decides whether it is served with TLS; a certificate without an https URL is left out with a warning, an https URL
-/// without a certificate is an error.
-/// </summary>
+/// <summary>Reads etcd's TLS flags for clients or, with the prefix "peer-", for members.</summary>
+/// <remarks>
+/// As in etcd, the scheme of each URL decides whether it is served with TLS. A certificate is not used for an http URL,
+/// which gives a warning. An https URL without a certificate is an error.
+/// </remarks>
 internal sealed class TlsSettings(SettingSources sources, string prefix, string port)
 {
     public const string MinimumVersion = "tls-min-version";
@@ -18,10 +18,11 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
     private const string Tls12 = "TLS1.2";
     private const string Tls13 = "TLS1.3";
 
-    /// <summary>Of clients. Null: no URL is https.</summary>
-    /// <param name="listening">What is listened at, checked.</param>
-    /// <param name="metrics">Where only metrics and health checks are served: cleartext is usual there.</param>
-    /// <param name="dataDirectory">Where pairs of --auto-tls lie.</param>
+    /// <summary>Returns the TLS options for serving clients, or null if no URL uses TLS.</summary>
+    /// <param name="listening">The validated URLs on which the node listens for clients.</param>
+    /// <param name="metrics">The URLs that serve only metrics and health checks. Cleartext is usual there, and gives no
+    /// warning.</param>
+    /// <param name="dataDirectory">The directory under which <c>--auto-tls</c> keeps its certificate and key.</param>
     public TlsOptions? Of(IReadOnlyList<string> listening, IReadOnlyList<string> metrics, string dataDirectory)
     {
         CheckPair();
@@ -30,12 +31,17 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
     }
 
     /// <summary>
-    /// Of members, who listen and dial. A certificate that is given counts even where no URL here is https: a used
-    /// directory knows the members better than the flags (N5).
+    /// Returns the TLS options for the connections between members, both incoming and outgoing, or null if they use no
+    /// TLS.
     /// </summary>
-    /// <param name="listening">What is listened at, checked.</param>
-    /// <param name="members">Where all members are reached.</param>
-    /// <param name="dataDirectory">Where pairs of --peer-auto-tls lie.</param>
+    /// <remarks>
+    /// A certificate that is given counts even if none of these URLs is https, because a data directory that has been
+    /// used knows the members better than the flags do (rule N5).
+    /// </remarks>
+    /// <param name="listening">The validated URLs on which the node listens for members.</param>
+    /// <param name="members">The URLs at which all members are reached.</param>
+    /// <param name="dataDirectory">The directory under which <c>--peer-auto-tls</c> keeps its certificate and
+    /// key.</param>
     public TlsOptions? OfMembers(IReadOnlyList<string> listening, IReadOnlyList<string> members, string dataDirectory)
     {
         CheckPair();
@@ -54,7 +60,7 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
         return Required([.. listening, .. members]) || IsGiven || IsAuto ? Options(dataDirectory) : null;
     }
 
-    /// <summary>Whether the pair is to be made where there is none.</summary>
+    /// <summary>Whether the node should create a self-signed certificate and key if it has none.</summary>
     public bool IsAuto => sources.IsOn(Name("auto-tls")) && !sources.IsGiven(Name("cert-file"));
 
     private bool IsGiven => sources.IsGiven(Name("cert-file"));
@@ -65,7 +71,9 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
     private string Name(string name) =>
         name == "cert-allowed-hostname" && prefix.Length == 0 ? "client-cert-allowed-hostname" : prefix + name;
 
-    /// <summary>Whether one of the URLs needs a certificate; there must be one then.</summary>
+    /// <summary>
+    /// Returns whether one of the URLs uses TLS. It throws if one does and no certificate is configured.
+    /// </summary>
     private bool Required(IReadOnlyList<string> urls) =>
         urls.FirstOrDefault(IsSecure) is { } secure
         && (
@@ -95,7 +103,7 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
 
         RequireAuthority(options);
 
-        // Members that signed themselves cannot check each other; etcd's do not, either.
+        // Members with self-signed certificates cannot verify each other. etcd's members do not either.
         options.TrustAnyCertificate = prefix.Length > 0 && IsAuto && options.TrustedCaFile is null;
         return options.AllowedHostNames.Count == 0 || options.AllowedCommonNames.Count == 0
             ? options
@@ -105,10 +113,11 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
             );
     }
 
-    /// <summary>
-    /// etcd would take the certificates of every CA that the machine trusts: a certificate from a public one is free,
-    /// so nothing would be protected. With allowed names they are a choice.
-    /// </summary>
+    /// <summary>Throws if callers must show a certificate, but neither a CA nor allowed names are given.</summary>
+    /// <remarks>
+    /// etcd would then accept the certificates of every CA that the machine trusts. A certificate from a public CA is
+    /// free, so nothing would be protected. With allowed names, trusting those CAs is a deliberate choice.
+    /// </remarks>
     private void RequireAuthority(TlsOptions options)
     {
         if (

@@ -3,8 +3,8 @@ using Loom.Store.Options;
 namespace Loom.Server.Configuration;
 
 /// <summary>
-/// Where a node sends its traces. etcd's flags come first, then OpenTelemetry's variables. The SDK reads the variables
-/// that have no flag by itself, such as those of the batch.
+/// Where and how a node sends its traces. etcd's flags win over OpenTelemetry's variables. The SDK itself reads the
+/// variables that have no flag, such as those for batching.
 /// </summary>
 internal sealed record TracingSettings
 {
@@ -17,7 +17,9 @@ internal sealed record TracingSettings
     private const string GeneralEndpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
     private const string TracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
 
-    /// <summary>For the table of settings: each flag, and its name in etcd 3.5.</summary>
+    /// <summary>
+    /// The tracing flags for <see cref="SettingTable"/>, each under its own name and under its name in etcd 3.5.
+    /// </summary>
     public static IEnumerable<Setting> Flags =>
         from setting in (Setting[])
             [
@@ -55,28 +57,34 @@ internal sealed record TracingSettings
             ]
         select named;
 
-    /// <summary>With its path, where that is HTTP.</summary>
+    /// <summary>The collector's URL. For HTTP, it includes the path.</summary>
     public required Uri Endpoint { get; init; }
 
-    /// <summary>Protobuf over HTTP instead of gRPC.</summary>
+    /// <summary>Whether traces are sent as Protobuf over HTTP, and not over gRPC.</summary>
     public bool IsHttp { get; init; }
 
-    /// <summary>Null: those of OTEL_EXPORTER_OTLP_HEADERS.</summary>
+    /// <summary>
+    /// The headers to send to the collector, or null to use those of <c>OTEL_EXPORTER_OTLP_HEADERS</c>.
+    /// </summary>
     public string? Headers { get; init; }
 
-    /// <summary>Null: no flag gives it.</summary>
+    /// <summary>The <c>service.name</c> of the traces, or null if no flag sets it.</summary>
     public string? ServiceName { get; init; }
 
-    /// <summary>Null: no flag gives it.</summary>
+    /// <summary>The <c>service.instance.id</c> of the traces, or null if no flag sets it.</summary>
     public string? InstanceId { get; init; }
 
-    /// <summary>Of the calls without a trace of their own, 0 to 1. Null: OTEL_TRACES_SAMPLER decides.</summary>
+    /// <summary>
+    /// The share, from 0 to 1, that is sampled of the calls that bring no trace of their own. It is null if
+    /// <c>OTEL_TRACES_SAMPLER</c> decides.
+    /// </summary>
     public double? SampledShare { get; init; }
 
-    /// <summary>
-    /// Null: tracing is off. A wrong flag ends the start. A wrong variable only turns tracing off, with a warning: a
-    /// platform sets these variables for all its programs.
-    /// </summary>
+    /// <summary>Reads the tracing settings, and returns null if tracing is off.</summary>
+    /// <remarks>
+    /// A wrong flag makes the start fail. A wrong variable only turns tracing off, with a warning, because a platform
+    /// sets these variables for all its programs.
+    /// </remarks>
     /// <exception cref="ConfigurationException">A flag is wrong.</exception>
     public static TracingSettings? Read(SettingSources sources)
     {

@@ -6,9 +6,9 @@ using Loom.Jobs;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The application of one datacenter. It keeps no state of its own: it creates clusters with their tasks and jobs (one
-/// transaction), saves sessions, and reads lists and documents from its local replica. <see cref="DemoWorker"/> does
-/// the jobs.
+/// The demo's application in one datacenter, which keeps no state of its own. It creates provisioning clusters with
+/// their tasks and jobs in one transaction, saves sessions, and reads lists and documents from its local replica.
+/// <see cref="DemoWorker"/> runs the jobs.
 /// </summary>
 /// <remarks>Its client calls a local node, and one of another datacenter while the local ones are dead.</remarks>
 internal sealed class DemoApplication : IAsyncDisposable
@@ -38,13 +38,13 @@ internal sealed class DemoApplication : IAsyncDisposable
 
     public ILoomStore Store => client;
 
-    /// <summary>The name of the node that the client calls now. Empty: it looks for one.</summary>
+    /// <summary>The name of the node that the client calls now. It is empty while the client looks for one.</summary>
     public string Server =>
         client.Calls.Core.Servers.Server is { Url: var url }
             ? cluster.Nodes.FirstOrDefault(node => new Uri(node.Endpoint) == url)?.Name ?? ""
             : "";
 
-    /// <summary>While set, the application asks for nothing.</summary>
+    /// <summary>Whether the application is paused, and makes no calls.</summary>
     public bool Paused { get; set; }
 
     public Task RunAsync(CancellationToken token)
@@ -62,7 +62,8 @@ internal sealed class DemoApplication : IAsyncDisposable
     public ValueTask DisposeAsync() => client.DisposeAsync();
 
     /// <summary>
-    /// Step after step with a pause between, so that two cores can carry six nodes and three applications.
+    /// Repeats a step until it is cancelled. It pauses between steps, so that two cores can carry six nodes and three
+    /// applications.
     /// </summary>
     private async Task LoopAsync(
         Random random,
@@ -108,7 +109,9 @@ internal sealed class DemoApplication : IAsyncDisposable
             ? CreateClusterAsync(random)
             : VisitAsync(random);
 
-    /// <summary>A cluster, its three tasks and their jobs appear together or not at all.</summary>
+    /// <summary>
+    /// Writes a cluster, its three tasks and their jobs in one transaction, so that they appear together or not at all.
+    /// </summary>
     private Task CreateClusterAsync(Random random)
     {
         string id = $"{site}-{Interlocked.Increment(ref nextId):D6}";
@@ -130,7 +133,9 @@ internal sealed class DemoApplication : IAsyncDisposable
         return TransactAsync(new([Conditions.Missing("clusters/" + id)], create, []));
     }
 
-    /// <summary>The session of a user is state too, so every datacenter can serve that user.</summary>
+    /// <summary>
+    /// Saves the session of a random user. Sessions are in the store too, so every datacenter can serve that user.
+    /// </summary>
     private Task VisitAsync(Random random)
     {
         string user = $"{site}-user{random.Next(200)}";
@@ -139,7 +144,9 @@ internal sealed class DemoApplication : IAsyncDisposable
         );
     }
 
-    /// <summary>What a page of the original asked: a list and some documents, from the local replica.</summary>
+    /// <summary>
+    /// Reads a list and its documents from the local replica, as a web page of the provisioning application did.
+    /// </summary>
     private async Task ReadAsync(Random random, CancellationToken token)
     {
         string[] kinds = ["clusters/", "sessions/", "tasks/", "nodes/"];
@@ -154,7 +161,9 @@ internal sealed class DemoApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Users everywhere see the same state: what any datacenter has just written is read here.</summary>
+    /// <summary>
+    /// Reads the newest acknowledged write of any datacenter, to check that users everywhere see the same state.
+    /// </summary>
     private async Task ReadNewestAsync(CancellationToken token)
     {
         if (ledger.Newest is { } write)
@@ -164,7 +173,10 @@ internal sealed class DemoApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>It is not cancelled with the demo's traffic: the last writes get their responses too.</summary>
+    /// <summary>
+    /// Runs a transaction, and records it in the ledger. It is not cancelled with the demo's traffic, so that the last
+    /// writes get their responses too.
+    /// </summary>
     private async Task TransactAsync(Transaction transaction)
     {
         long began = Stopwatch.GetTimestamp();
@@ -184,7 +196,10 @@ internal sealed class DemoApplication : IAsyncDisposable
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>The keys of the jobs count too: each id is new, so each nested transaction has put them.</summary>
+    /// <summary>
+    /// Returns the puts of a transaction, for the ledger. They include the keys of the jobs: each job id is new, so
+    /// each nested transaction has put its keys.
+    /// </summary>
     private static IEnumerable<AcknowledgedWrite> Writes(Transaction transaction, long revision) =>
         transaction.Success.SelectMany(operation =>
             operation switch

@@ -6,11 +6,11 @@ using static Loom.Client.Protos.Etcd.Maintenance;
 namespace Loom.Server.Demo;
 
 /// <summary>What the audit found.</summary>
-/// <param name="Lost">Acknowledged transactions of which at least one replica lacks a write.</param>
-/// <param name="ReplicasEqual">All six state hashes are equal at one revision.</param>
+/// <param name="Lost">The number of acknowledged transactions of which at least one replica lacks a write.</param>
+/// <param name="ReplicasEqual">Whether all six state hashes are equal at one revision.</param>
 /// <param name="Revision">The revision that was compared.</param>
-/// <param name="Hash">The hash, if equal.</param>
-/// <param name="Findings">What is wrong, a line each, at most ten.</param>
+/// <param name="Hash">The common hash, or 0 if the replicas differ.</param>
+/// <param name="Findings">What is wrong, in at most ten lines.</param>
 internal sealed record AuditResult(
     long Lost,
     bool ReplicasEqual,
@@ -23,10 +23,12 @@ internal sealed record AuditResult(
 }
 
 /// <summary>
-/// Reads every acknowledged write back from every replica, at the revision that its response named, and compares the
-/// state hash of all replicas at one revision. Reads are local to each replica, after it has caught up:
-/// a quorum must not respond in its place.
+/// Checks that no acknowledged write was lost. It reads each one back from every replica, at the revision that its
+/// response named, and compares the state hashes of all replicas at one revision.
 /// </summary>
+/// <remarks>
+/// The reads are local to each replica, after it has caught up, so that a quorum cannot respond in its place.
+/// </remarks>
 internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
 {
     private const int ReadsPerCall = 100; // Below etcd's limit of 128 operations a transaction.
@@ -62,7 +64,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
     }
 
     /// <summary>
-    /// Waits until every replica has applied what any of them has, at most 30 s; returns the revision that all have.
+    /// Waits up to 30 s until every replica has applied what any of them has, and returns that revision.
     /// </summary>
     private async Task<long> CatchUpAsync(long target, List<string> findings, CancellationToken token)
     {
@@ -108,7 +110,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
             Transaction reads = new([], [.. chunk.Select(ReadOf)], []);
             if (await ReadAsync(node, reads, findings, token) is not { } response)
             {
-                // It is said once, and nothing that was acknowledged was found there.
+                // The node's failure is reported once, and every acknowledged write counts as missing there.
                 lost.UnionWith(writes.Select(write => write.Revision));
                 return lost;
             }

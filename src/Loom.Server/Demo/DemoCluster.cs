@@ -9,8 +9,8 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// Six processes on loopback: datacenters east, west and south, one voter and one hot standby in each. Owns their ports
-/// and their directory.
+/// Runs the demo's six processes on loopback: a voter and a hot standby in each of the datacenters east, west and
+/// south. It owns their ports and their directory.
 /// </summary>
 internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<int> wan, string directory)
     : IAsyncDisposable
@@ -26,7 +26,7 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         RemoveLeftovers();
         int[] ports = ChoosePorts(options.BasePort);
 
-        // New, with a name that no other user can foresee, and for this user alone.
+        // The directory is new, private to this user, and has a name that no other user can predict.
         string directory = Directory
             .CreateTempSubdirectory($"{DirectoryPrefix}{Environment.ProcessId.ToString(CultureInfo.InvariantCulture)}-")
             .FullName;
@@ -86,7 +86,7 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
 
     public bool IsUp(string datacenter) => In(datacenter).All(n => n.IsRunning);
 
-    /// <summary>What a node says of itself and its cluster, or null when it does not respond.</summary>
+    /// <summary>Returns a node's report on itself and its cluster, or null if it does not respond.</summary>
     public static async Task<MemberReport?> StatusAsync(DemoNode node, CancellationToken token)
     {
         if (!node.IsRunning)
@@ -109,7 +109,10 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         }
     }
 
-    /// <summary>Waits until every node serves and knows a leader; names the one that does not.</summary>
+    /// <summary>
+    /// Waits until every node serves and knows a leader. It throws, and names the node, if one has exited or 60 s have
+    /// passed.
+    /// </summary>
     public async Task WaitUntilServingAsync(CancellationToken token)
     {
         DateTime until = DateTime.UtcNow.AddSeconds(60);
@@ -130,7 +133,9 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         }
     }
 
-    /// <summary>The datacenter that holds the leader, as the running nodes say.</summary>
+    /// <summary>
+    /// Waits until a running node reports that it leads with a quorum, and returns that node's datacenter.
+    /// </summary>
     public async Task<string> LeaderDatacenterAsync(CancellationToken token)
     {
         while (true)
@@ -169,7 +174,10 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
     private void StartNode(DemoNode node) =>
         node.Start(string.Join(',', Nodes.Select(n => n.ClusterEntry)), PeerDelay(node.Datacenter));
 
-    /// <summary>Round trips from this datacenter to the others, as serve's hidden option takes them.</summary>
+    /// <summary>
+    /// Returns the round trips from this datacenter to the others, as the hidden flag <c>--test-peer-delay</c> takes
+    /// them. Returns null if the demo simulates no distances.
+    /// </summary>
     private string? PeerDelay(string datacenter)
     {
         if (wan.Count != 3)
@@ -230,7 +238,10 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         }
     }
 
-    /// <summary>A demo that was itself killed with -9 cannot remove its files: the next one does.</summary>
+    /// <summary>
+    /// Deletes the directories of earlier demos whose process is gone. A demo that was killed with -9 cannot remove its
+    /// own.
+    /// </summary>
     private static void RemoveLeftovers()
     {
         foreach (string leftover in Directory.EnumerateDirectories(Path.GetTempPath(), DirectoryPrefix + "*"))
@@ -264,10 +275,10 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         }
         catch (Exception exception) when (exception is UnauthorizedAccessException or IOException)
         {
-            // Another user's demo: it is for that user to remove.
+            // It belongs to another user's demo, and only that user can remove it.
         }
     }
 }
 
-/// <summary>The demo cannot go on; the message says why and what to do.</summary>
+/// <summary>Thrown when the demo cannot go on. The message says why, and what to do.</summary>
 internal sealed class DemoException(string message) : Exception(message);

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The documents of the demo: what the provisioning servers of the product's story stored. A cluster is made by
-/// tasks that set up nodes; JSON of 200 B to 20 kB.
+/// Generates the demo's documents, which are JSON of 200 B to 20 kB. They imitate what the provisioning servers in the
+/// product's story stored: a cluster is built by tasks that set up nodes.
 /// </summary>
 internal static class DemoDocuments
 {
@@ -76,7 +76,9 @@ internal static class DemoDocuments
             }
         );
 
-    /// <summary>Mostly a kilobyte, now and then up to 20 kB.</summary>
+    /// <summary>
+    /// Returns a random size for a cluster's document: usually about a kilobyte, and now and then up to 20 kB.
+    /// </summary>
     private static int ClusterBytes(Random random) =>
         random.Next(20) == 0 ? 10_000 + random.Next(9_500) : 300 + random.Next(1_700);
 

@@ -3,11 +3,12 @@ using Loom.Jobs;
 namespace Loom.Server.Demo;
 
 /// <summary>What became of the demo's jobs.</summary>
-/// <param name="Finished">Jobs that are done.</param>
-/// <param name="Unfinished">Tasks whose job is not done, or is gone.</param>
-/// <param name="TakenOver">Jobs that a worker took over from one that had died or frozen.</param>
-/// <param name="RefusedWrites">Writes that the store refused because their worker had lost the job.</param>
-/// <param name="WrongResults">Steps and results that were written twice, or never.</param>
+/// <param name="Finished">The number of jobs that are done.</param>
+/// <param name="Unfinished">The number of tasks whose job is not done, or is gone.</param>
+/// <param name="TakenOver">The number of jobs that a worker took over from one that had died or frozen.</param>
+/// <param name="RefusedWrites">The number of writes that the store refused because their worker had lost the
+/// job.</param>
+/// <param name="WrongResults">The number of steps and results that were written twice, or never.</param>
 internal sealed record JobAuditResult(
     long Finished,
     long Unfinished,
@@ -19,12 +20,15 @@ internal sealed record JobAuditResult(
     public bool Passed => Finished > 0 && Unfinished == 0 && WrongResults == 0;
 }
 
-/// <summary>Waits until the workers have nothing left to do. Then each task must be done, with each write made once.</summary>
+/// <summary>
+/// Checks the demo's jobs. It waits until the workers have nothing left to do. Then each task must be done, and each of
+/// its writes must have been made exactly once.
+/// </summary>
 internal sealed class DemoJobAudit(ILoomStore store)
 {
     private const int PageSize = 2_000;
 
-    // Counted from the last job that ended.
+    // How long to wait for the open jobs, counted from the last job that ended.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly JobQueue queue = new(store, DemoWorker.Queue);

@@ -9,8 +9,8 @@ namespace Loom.Server.Demo;
 internal readonly record struct AcknowledgedWrite(string Key, long Revision, ulong ValueHash);
 
 /// <summary>
-/// What the applications were promised, kept outside of every node: the audit holds the replicas to it. Safe from any
-/// thread.
+/// Records what the store has acknowledged to the applications. It is kept outside every node, so that the audit can
+/// check the replicas against it. It is thread-safe.
 /// </summary>
 internal sealed class DemoLedger
 {
@@ -25,18 +25,23 @@ internal sealed class DemoLedger
     private long checkedReads;
     private long staleReads;
 
-    /// <summary>Acknowledged transactions: one per response, however many keys it wrote.</summary>
+    /// <summary>The number of acknowledged transactions. Each counts once, however many keys it wrote.</summary>
     public long Acknowledged { get; private set; }
 
     public long Unknown => Interlocked.Read(ref unknown);
 
     public long LocalReads => Interlocked.Read(ref localReads);
 
-    /// <summary>Linearizable reads of a key that had just been written, and those that missed the write.</summary>
+    /// <summary>
+    /// The number of linearizable reads of a key that had just been written, and how many of them missed that write.
+    /// </summary>
     public (long Checked, long Stale) LinearizableReads =>
         (Interlocked.Read(ref checkedReads), Interlocked.Read(ref staleReads));
 
-    /// <summary>The first key of the last transaction that was acknowledged in any datacenter. No job deletes such a key.</summary>
+    /// <summary>
+    /// The first write of the last transaction that was acknowledged in any datacenter, or null. No job deletes the key
+    /// of such a write.
+    /// </summary>
     public AcknowledgedWrite? Newest
     {
         get
@@ -70,7 +75,7 @@ internal sealed class DemoLedger
         }
     }
 
-    /// <summary>A write of this datacenter's application has ended, in any way.</summary>
+    /// <summary>Records how long a write of this datacenter's application took, whatever its outcome.</summary>
     public void NoteWait(string datacenter, TimeSpan wait)
     {
         lock (gate)
@@ -80,7 +85,10 @@ internal sealed class DemoLedger
         }
     }
 
-    /// <summary>The longest wait of a write outside of one datacenter, in ms, since the last call.</summary>
+    /// <summary>
+    /// Returns the longest time in ms that a write outside one datacenter has taken since the last call, and resets the
+    /// times.
+    /// </summary>
     public double TakeSlowest(string except)
     {
         lock (gate)
@@ -92,12 +100,17 @@ internal sealed class DemoLedger
         }
     }
 
-    /// <summary>An error that does not say what happened to the write. It is neither acknowledged nor lost.</summary>
+    /// <summary>
+    /// Counts a write whose error does not say whether it was applied. It is neither acknowledged nor lost.
+    /// </summary>
     public void CountUnknown() => Interlocked.Increment(ref unknown);
 
     public void CountRead() => Interlocked.Increment(ref localReads);
 
-    /// <summary>A linearizable read began after this write was acknowledged, and found its key at this revision.</summary>
+    /// <summary>
+    /// Counts a linearizable read that started after this write was acknowledged. The read is stale if the revision
+    /// that it <paramref name="found"/> is older than the write's.
+    /// </summary>
     public void CheckRead(AcknowledgedWrite write, long found)
     {
         Interlocked.Increment(ref checkedReads);
@@ -105,8 +118,8 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// Traffic stands still on purpose (start, pause key): the time until the next response is not a pause of the
-    /// cluster.
+    /// Excludes the time until the next response from the longest pause. Call it when the traffic stops on purpose, as
+    /// with the pause key, because that is no pause of the cluster.
     /// </summary>
     public void ForgetPause()
     {
@@ -117,7 +130,8 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// Counts the time since the last acknowledgement too: a cluster that never responds again must not look good.
+    /// Counts the time since the last acknowledgement as a pause too, so that a cluster that never responds again does
+    /// not look good.
     /// </summary>
     public void CloseLastPause()
     {

@@ -22,7 +22,8 @@ internal sealed class DemoNode(
     private readonly Queue<string> output = new();
     private readonly Lock gate = new();
 
-    // Only ever a process that was started; looked at by pollers while keys and the script start and kill.
+    // This only ever holds a process that was started. Pollers read it while the user's keys and the script start and
+    // kill processes.
     private Process? process;
     private bool isSilent;
 
@@ -34,7 +35,7 @@ internal sealed class DemoNode(
 
     public string Endpoint => $"http://127.0.0.1:{clientPort}";
 
-    /// <summary>Calls this node, and no other. It waits while the node is down.</summary>
+    /// <summary>A client that calls this node, and no other. Its calls wait while the node is down.</summary>
     public LoomClient Client { get; } =
         new(
             new LoomClientOptions
@@ -47,7 +48,7 @@ internal sealed class DemoNode(
 
     public string PeerUrl => $"http://127.0.0.1:{peerPort}";
 
-    /// <summary>How this member is written in --initial-cluster.</summary>
+    /// <summary>This member's entry in <c>--initial-cluster</c>.</summary>
     public string ClusterEntry => $"{name}@{datacenter}{(standby ? "/standby" : "")}={PeerUrl}";
 
     public bool IsRunning
@@ -61,8 +62,10 @@ internal sealed class DemoNode(
         }
     }
 
-    /// <summary>An operator's RPC at this node. It is repeated until the time is over, so it must be safe to repeat.</summary>
-    /// <exception cref="LoomException">It has failed.</exception>
+    /// <summary>
+    /// Calls an administrative RPC at this node. It is retried until the timeout, so it must be safe to repeat.
+    /// </summary>
+    /// <exception cref="LoomException">The call has failed.</exception>
     public ValueTask<T> CallAsync<T>(
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc,
         CancellationToken token,
@@ -125,7 +128,7 @@ internal sealed class DemoNode(
         next.BeginErrorReadLine();
     }
 
-    /// <summary>kill -9: no goodbye, no flush.</summary>
+    /// <summary>Kills the process as kill -9 does, so that it neither notifies the others nor flushes.</summary>
     public void Kill()
     {
         lock (gate)
@@ -141,8 +144,8 @@ internal sealed class DemoNode(
     }
 
     /// <summary>
-    /// Stops the process for a while, as a long pause of its machine would. A shell does it, so the process goes on even
-    /// if the demo is killed meanwhile.
+    /// Stops the process for a while, as a long pause of its machine would. A shell sends the signals, so the process
+    /// resumes even if the demo is killed meanwhile.
     /// </summary>
     public void Freeze(int seconds)
     {
@@ -160,8 +163,9 @@ internal sealed class DemoNode(
     }
 
     /// <summary>
-    /// As if its machine had lost power: the process does nothing more, and its connections get no reset. It is killed when
-    /// it starts again, which must be within these seconds. Windows cannot stop a process, so there it is killed at once.
+    /// Simulates a power loss: the process does nothing more, and its connections get no reset. The next
+    /// <see cref="Start"/> kills it, and must come within the given seconds. Windows cannot stop a process, so there it
+    /// is killed at once.
     /// </summary>
     public void Silence(int seconds)
     {
@@ -172,7 +176,7 @@ internal sealed class DemoNode(
         }
     }
 
-    /// <summary>The last lines that the process wrote, for an error message.</summary>
+    /// <summary>Returns the last lines that the process wrote, for an error message.</summary>
     public string LastOutput()
     {
         lock (output)
@@ -188,7 +192,8 @@ internal sealed class DemoNode(
     }
 
     /// <summary>
-    /// The same program again: the published executable, or <c>dotnet loom.dll</c> when it was started that way.
+    /// Describes how to start this same program again: the published executable, or <c>dotnet loom.dll</c> if it was
+    /// started that way.
     /// </summary>
     private static ProcessStartInfo StartInfo(List<string> arguments)
     {
@@ -203,7 +208,7 @@ internal sealed class DemoNode(
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        // Killed as they are, they would leave the runtime's diagnostic sockets behind in /tmp.
+        // The nodes get killed, and would leave the runtime's diagnostic sockets behind in /tmp.
         info.Environment["DOTNET_EnableDiagnostics"] = "0";
         return info;
     }

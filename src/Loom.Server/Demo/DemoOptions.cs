@@ -4,19 +4,25 @@ namespace Loom.Server.Demo;
 internal sealed record DemoOptions
 {
     /// <summary>
-    /// How long traffic runs. Default 30 s; at least 10, or a datacenter could not die and come back.
+    /// How long the traffic runs, in seconds. The default is 30. It is at least 10, because otherwise a datacenter
+    /// could not die and come back.
     /// </summary>
     public double Seconds { get; init; } = 30;
 
-    /// <summary>Round trips in ms east-west, west-south, east-south; empty: loopback as it is.</summary>
+    /// <summary>
+    /// The simulated round trips in ms: east-west, west-south and east-south. If it is empty, no delay is added.
+    /// </summary>
     public IReadOnlyList<int> Wan { get; init; } = [];
 
-    /// <summary>Leave the cluster running after the audit.</summary>
+    /// <summary>Whether the cluster keeps running after the audit.</summary>
     public bool Keep { get; init; }
 
-    /// <summary>One JSON object on stdout at the end and nothing else there.</summary>
+    /// <summary>Whether standard output gets only one JSON object, at the end.</summary>
     public bool Json { get; init; }
 
-    /// <summary>First of twelve consecutive ports; 0: the default, or free ones when that block is taken.</summary>
+    /// <summary>
+    /// The first of twelve consecutive ports. With 0, the demo uses its default ports, or any free ones if those are
+    /// taken.
+    /// </summary>
     public int BasePort { get; init; }
 }

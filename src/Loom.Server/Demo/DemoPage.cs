@@ -4,21 +4,30 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
-/// <summary>The member whose page the demo prints. The script neither kills nor freezes it, so the dashboard stays live.</summary>
+/// <summary>
+/// The member whose dashboard URL the demo prints. The demo's script neither kills nor freezes it, so the dashboard
+/// stays live.
+/// </summary>
 internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
 {
     public string Url => node.Endpoint + "/loom";
 
     public string Datacenter => node.Datacenter;
 
-    /// <summary>A voter, because a standby may be frozen, and outside of the leader's datacenter.</summary>
+    /// <summary>
+    /// Chooses the member for the dashboard. It is outside the leader's datacenter, which will be killed, and it is a
+    /// voter, because a standby may be frozen.
+    /// </summary>
     public static async Task<DemoPage> ChooseAsync(DemoCluster cluster, CancellationToken token)
     {
         string leading = await cluster.LeaderDatacenterAsync(token);
         return new DemoPage(cluster, cluster.Nodes.First(node => !node.IsStandby && node.Datacenter != leading));
     }
 
-    /// <summary>The leader's datacenter. A leader that has come into the dashboard's datacenter hands over first.</summary>
+    /// <summary>
+    /// Returns the datacenter to kill, which is the leader's. If the leadership has moved into the dashboard's
+    /// datacenter, it is first handed over to another one.
+    /// </summary>
     public async Task<string> DoomedDatacenterAsync(CancellationToken token)
     {
         for (int tries = 0; tries < 20; tries++)
@@ -37,7 +46,7 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
             await Task.Delay(100, token);
         }
 
-        // No other voter takes over: the user has killed them.
+        // No other voter has taken over, because the user has killed them.
         return node.Datacenter;
     }
 
@@ -63,7 +72,7 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
         }
         catch (LoomException)
         {
-            // The caller looks again who leads.
+            // The caller checks again which node leads.
         }
     }
 }

@@ -6,13 +6,14 @@ using Spectre.Console;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// <c>loom demo</c>: chooses the view, runs the timeline, prints the verdict, and cleans up however it ends.
+/// Runs <c>loom demo</c>: it chooses the view, runs the timeline, prints the verdict, and cleans up however the demo
+/// ends.
 /// </summary>
 internal static class DemoProgram
 {
     private const int Interrupted = 130;
 
-    /// <summary>Exit code: 0 only if the audit passed.</summary>
+    /// <summary>Runs the demo, and returns its exit code, which is 0 only if the audit passed.</summary>
     public static async Task<int> RunAsync(DemoOptions options)
     {
         using CancellationTokenSource stop = new();

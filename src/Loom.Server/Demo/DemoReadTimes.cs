@@ -3,16 +3,25 @@ using Loom.Client.Protos.Admin;
 
 namespace Loom.Server.Demo;
 
-/// <summary>The median time of a linearizable read in one datacenter, in ms, without read leases and with them.</summary>
+/// <summary>
+/// The median time of a linearizable read in one datacenter, in ms, without read leases and with them.
+/// </summary>
 internal sealed record ReadTime(string Datacenter, double Without, double With);
 
-/// <summary>Times linearizable reads on the voter of each datacenter, turns read leases on, and times them again.</summary>
+/// <summary>
+/// Times linearizable reads on the voter of each datacenter, turns read leases on, and times them again.
+/// </summary>
 internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
 {
-    /// <summary>A member has its lease after a few heartbeats. The reads of this time are not counted.</summary>
+    /// <summary>
+    /// The time before reads are counted, because a member gets its lease only after a few heartbeats.
+    /// </summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromMilliseconds(700);
 
-    /// <summary>On loopback that is hundreds of reads, so a pause of a busy machine does not move the median.</summary>
+    /// <summary>
+    /// How long reads are timed. On loopback that is hundreds of reads, so a pause of a busy machine does not move the
+    /// median.
+    /// </summary>
     private static readonly TimeSpan Counted = TimeSpan.FromMilliseconds(800);
 
     public async Task<IReadOnlyList<ReadTime>> RunAsync(bool hasWan, CancellationToken token)

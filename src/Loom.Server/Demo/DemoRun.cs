@@ -4,16 +4,19 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
-/// <summary>
-/// The demo's timeline: all up, read leases are turned on, traffic in every datacenter; one node freezes with its worker; after a third of the time
-/// the leader's datacenter dies in silence; after two thirds it comes back. At the end traffic stops, every datacenter is
-/// revived, all jobs must end, and the audit holds the replicas to what was acknowledged.
-/// </summary>
+/// <summary>Runs the demo's timeline, from the start of the nodes to the audit.</summary>
+/// <remarks>
+/// <para>All nodes start, read leases are turned on, and traffic runs in every datacenter. One node freezes with its
+/// worker. After a third of the time the leader's datacenter dies silently, and after two thirds it comes back.</para>
+/// <para>At the end the traffic stops, every datacenter is restarted, and all jobs must end. The audit then checks the
+/// replicas against what was acknowledged.</para>
+/// </remarks>
 internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoView view) : IAsyncDisposable
 {
     private const int FrozenSeconds = 5;
 
-    // The datacenter stays dead for a third of this. That is long enough to see its vote move.
+    // The length that we suggest for watching. The datacenter stays dead for a third of it, which is long enough to see
+    // its vote move.
     private const int LeisurelySeconds = 120;
 
     private readonly DemoLedger ledger = new();
@@ -25,7 +28,10 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     private volatile bool paused;
     private volatile bool quit;
 
-    /// <summary>Runs to the end, or until a quit key; cancellation abandons it without an audit.</summary>
+    /// <summary>
+    /// Runs the timeline to its end, or until the user presses the quit key, and then audits. Cancellation abandons the
+    /// run without an audit.
+    /// </summary>
     public async Task<DemoResult> RunAsync(CancellationToken token)
     {
         view.Event("starting six nodes: east, west and south, a voter and a hot standby in each");
@@ -86,7 +92,9 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         }
     }
 
-    /// <summary>A key was pressed.</summary>
+    /// <summary>
+    /// Handles a key: 1 to 3 kill or restart a datacenter, p pauses or resumes the traffic, and q quits.
+    /// </summary>
     public void Press(char key)
     {
         switch (key)
@@ -135,7 +143,10 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         return killed;
     }
 
-    /// <summary>A standby that runs a job, outside of the datacenter that will be killed. Windows has no such signal.</summary>
+    /// <summary>
+    /// Freezes a standby that runs a job, outside the datacenter that will be killed. It does nothing on Windows, which
+    /// has no signal for that.
+    /// </summary>
     private async Task FreezeAWorkerAsync(TimeSpan latest, CancellationToken token)
     {
         JobQueue queue = new(applications[0].Store, DemoWorker.Queue);
@@ -273,12 +284,14 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 /// <param name="Unknown">Transactions whose response did not say what happened.</param>
 /// <param name="LocalReads">Reads served by local replicas.</param>
 /// <param name="LongestPauseMilliseconds">Longest time without an acknowledged write, over all applications.</param>
-/// <param name="Killed">The datacenter that the script killed; null: it was quit before.</param>
-/// <param name="SlowestCallerMilliseconds">The longest wait of a write in another datacenter, while that one was dead.</param>
+/// <param name="Killed">The datacenter that the script killed, or null if the user quit before that.</param>
+/// <param name="SlowestCallerMilliseconds">The longest wait of a write in another datacenter, while the killed one was
+/// dead.</param>
 /// <param name="Audit">What the audit found.</param>
 /// <param name="Jobs">What became of the jobs.</param>
 /// <param name="ReadTimes">The time of a linearizable read in each datacenter.</param>
-/// <param name="LinearizableReads">Reads that were checked against an acknowledged write, and those that missed it.</param>
+/// <param name="LinearizableReads">The reads that were checked against an acknowledged write, and those that missed
+/// it.</param>
 internal sealed record DemoResult(
     long Acknowledged,
     long Unknown,

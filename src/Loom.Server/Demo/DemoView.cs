@@ -2,7 +2,7 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
-/// <summary>One replica as the picture shows it.</summary>
+/// <summary>One replica, as the demo's view shows it.</summary>
 internal sealed record NodeView(string Name, string Datacenter, bool IsRunning, MemberReport? Status);
 
 /// <summary>Everything that a view shows at one moment.</summary>
@@ -12,10 +12,10 @@ internal sealed record DemoView
     public required string Phase { get; init; }
     public required IReadOnlyList<NodeView> Nodes { get; init; }
 
-    /// <summary>Datacenter → the node that its application talks to.</summary>
+    /// <summary>For each datacenter, the name of the node that its application calls.</summary>
     public required IReadOnlyDictionary<string, string> Applications { get; init; }
 
-    /// <summary>The address of the page.</summary>
+    /// <summary>The URL of the dashboard.</summary>
     public string Page { get; init; } = "";
 
     public long Acknowledged { get; init; }

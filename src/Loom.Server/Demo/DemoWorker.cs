@@ -4,8 +4,9 @@ using Loom.Jobs;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The worker inside each node of the demo, so that it dies and freezes with its node. It uses the library as any
-/// application that embeds Loom would. A task has three steps; each commits a record together with its own end.
+/// The job worker of the demo. It runs inside each node, so that it dies and freezes with its node, and it uses the
+/// library as any application that embeds Loom would. A task has three steps, and each step commits a record together
+/// with its own completion.
 /// </summary>
 internal static class DemoWorker
 {
@@ -15,11 +16,14 @@ internal static class DemoWorker
 
     public static readonly IReadOnlyList<string> Steps = ["create", "configure", "start"];
 
-    /// <summary>Shorter than the default of 8 s, so that the shortest demo shows a takeover.</summary>
+    /// <summary>
+    /// The TTL of a worker's lease. It is shorter than the default of 8 s, so that even the shortest demo shows a
+    /// takeover.
+    /// </summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Ends with the store.</summary>
+    /// <summary>Runs the worker until the store closes.</summary>
     public static async Task RunAsync(ILoomReplica store, ILoggerFactory logs)
     {
         JobWorkerOptions options = new()
@@ -51,7 +55,8 @@ internal static class DemoWorker
             t.Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared));
         });
 
-        // It is careless on purpose. It ignores its token and a refusal, so only the fence stops it after a takeover.
+        // This step is careless on purpose. It ignores its token and a refusal, so only the fence stops it after a
+        // takeover.
         async Task StepAsync(string step)
         {
             await Task.Delay(StepTime, CancellationToken.None);
@@ -70,7 +75,9 @@ internal static class DemoWorker
         }
     }
 
-    /// <summary>A node that wakes up has no leader for a moment. Its writes are not applied then, and can be repeated.</summary>
+    /// <summary>
+    /// Retries a write that was not applied. That happens when a frozen node wakes up, and has no leader for a moment.
+    /// </summary>
     private static async Task InsistAsync<T>(Func<Task<T>> write)
     {
         for (int tries = 1; ; tries++)

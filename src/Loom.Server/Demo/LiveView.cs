@@ -4,7 +4,9 @@ using Spectre.Console;
 
 namespace Loom.Server.Demo;
 
-/// <summary>The live picture on a terminal: a card per datacenter, the totals, the last events and the keys.</summary>
+/// <summary>
+/// The live view on a terminal, with a card for each datacenter, the totals, the last events, and the keys to press.
+/// </summary>
 internal sealed class LiveView(LiveDisplayContext context) : IDemoView
 {
     private const int EventsShown = 6;
@@ -22,7 +24,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         }
     }
 
-    // Of fixed width, so that the picture stands still; three cards side by side fit into 150 columns.
+    // The columns have fixed widths, so that the view does not jump. Three cards side by side fit into 150 columns.
     private static readonly (string Heading, int Width)[] Columns =
     [
         ("", 6),

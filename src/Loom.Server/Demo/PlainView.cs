@@ -3,7 +3,9 @@ using Loom.Raft;
 
 namespace Loom.Server.Demo;
 
-/// <summary>Plain lines for pipes and logs: each event, and a line of figures every two seconds.</summary>
+/// <summary>
+/// The view for pipes and logs. It prints each event as a plain line, and a line of figures every two seconds.
+/// </summary>
 internal sealed class PlainView(TextWriter writer) : IDemoView
 {
     private TimeSpan nextLine;

@@ -1,7 +1,8 @@
 namespace Loom.Server.Errors;
 
 /// <summary>
-/// Errors for people: one <c>error</c> line (code, cause, outcome), one <c>hint</c> line with the fix.
+/// Prints an error for a person: one <c>error</c> line with code, cause and outcome, and one <c>hint</c> line with the
+/// fix.
 /// </summary>
 internal static class ErrorText
 {
@@ -14,18 +15,26 @@ internal static class ErrorText
         }
     }
 
-    /// <summary>The store's messages hold cause, outcome and fix already.</summary>
+    /// <summary>
+    /// Prints an error of the store. It needs no hint line, because its message already has cause, outcome and fix.
+    /// </summary>
     public static void Write(TextWriter output, LoomException exception) =>
         Write(output, exception.Text, null, LoomError.NameOf(exception.Code));
 
-    /// <summary>The explanation of LOOM1007, or of 1007.</summary>
+    /// <summary>
+    /// Returns the explanation of an error code, written as <c>LOOM1007</c> or <c>1007</c>, or null if the code is
+    /// unknown.
+    /// </summary>
     public static LoomError? Find(string code) =>
         LoomError.All.FirstOrDefault(error =>
             string.Equals(error.Name, code, StringComparison.OrdinalIgnoreCase)
             || error.Name.AsSpan("LOOM".Length).SequenceEqual(code)
         );
 
-    /// <summary>What to do, as a hint line has it: in lower case and without the last point.</summary>
+    /// <summary>
+    /// Returns the fix for an error code in the form of a hint line, which starts in lower case and has no final
+    /// period. Returns null if the code is unknown.
+    /// </summary>
     public static string? Hint(string code) =>
         Find(code)?.Fix is { } fix ? char.ToLowerInvariant(fix[0]) + fix[1..^1] : null;
 }

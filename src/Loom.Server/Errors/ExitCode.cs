@@ -14,11 +14,11 @@ internal static class ExitCode
     public const int Warning = 8;
     public const int Unhealthy = 9;
 
-    // Far from the small numbers, because loom lock also passes on the exit code of its command.
+    // These two are far from the small numbers, because loom lock also passes on the exit code of its command.
     public const int LockBusy = 75;
     public const int LockLost = 76;
 
-    // As shells have them.
+    // The next three codes mean the same as in a shell.
     public const int ProgramNotStarted = 126;
     public const int ProgramNotFound = 127;
     public const int Interrupted = 130;

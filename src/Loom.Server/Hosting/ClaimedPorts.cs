@@ -9,18 +9,21 @@ using Loom.Store.Options;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// Says to other nodes on this machine which client ports this one is about to open. Members that are started together
-/// would all find one port free, form their cluster, and fail only then.
+/// Reserves the client ports that this node is about to open, against other nodes on the same machine.
 /// </summary>
 /// <remarks>
-/// The names are in the kernel's abstract namespace. As ports do, they belong to the network namespace, and go with the
-/// process. Listening at once would be simpler, but clients would wait on a port that nothing serves yet.
+/// <para>Members that start together would otherwise all find the same port free, form their cluster, and fail only
+/// then. Listening at once would be simpler, but clients would wait on a port that nothing serves yet.</para>
+/// <para>A reservation is a name in Linux's abstract socket namespace. Like a port, the name belongs to the network
+/// namespace and is released when the process ends. On other systems this class does nothing.</para>
 /// </remarks>
 internal sealed class ClaimedPorts : IDisposable
 {
     private readonly List<Socket> names = [];
 
-    /// <exception cref="SocketException">AddressAlreadyInUse: another node is about to open it.</exception>
+    /// <summary>Reserves a TCP endpoint, unless its port is 0.</summary>
+    /// <exception cref="SocketException">Another node is about to open the endpoint
+    /// (<c>AddressAlreadyInUse</c>).</exception>
     public void Add(IPEndPoint endpoint)
     {
         if (endpoint.Port != 0)
@@ -29,7 +32,8 @@ internal sealed class ClaimedPorts : IDisposable
         }
     }
 
-    /// <exception cref="ConfigurationException">Another node is about to open it.</exception>
+    /// <summary>Reserves the path of a Unix socket.</summary>
+    /// <exception cref="ConfigurationException">Another node is about to open the socket.</exception>
     public void Add(SocketUrl socket)
     {
         try

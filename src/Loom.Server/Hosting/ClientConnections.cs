@@ -7,13 +7,15 @@ using Microsoft.AspNetCore.Connections;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// The connections of clients on all listening addresses. There are no more than the process has file descriptors for,
-/// and no machine gets all of them. Those that have not finished their beginning (the first bytes, or the TLS
-/// handshake) have a bound of their own: <see cref="UnfinishedHandshakes{T}"/>.
+/// Limits the connections of clients across all listening addresses, so that the process does not run out of file
+/// descriptors and no machine gets all of them.
 /// </summary>
 /// <remarks>
-/// One machine may hold <see cref="ShareOfFree"/> times as many connections as are still free: alone it gets three
-/// quarters of all, two machines get three sevenths each, and there is always a place for a machine that has none.
+/// <para>One machine may hold <see cref="ShareOfFree"/> times as many connections as are still free. Alone it gets
+/// three quarters of all, and two machines get three sevenths each. So there is always room for a machine that has
+/// none.</para>
+/// <para>Connections that have not finished their handshake (the first bytes, or that of TLS) have a limit of their
+/// own, which <see cref="UnfinishedHandshakes{T}"/> keeps.</para>
 /// </remarks>
 internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
 {
@@ -30,9 +32,8 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
 
     public int Unfinished => unfinished.Count;
 
-    /// <summary>
-    /// Takes a place for a connection that was accepted. False: there is none for its machine, and it has to be closed.
-    /// </summary>
+    /// <summary>Takes a slot for a connection that was just accepted.</summary>
+    /// <returns>False if there is no slot for its machine. The caller must then close the connection.</returns>
     public bool TryEnter(IPAddress? from)
     {
         IPAddress network = UnfinishedHandshakes<ConnectionContext>.NetworkOf(from);
@@ -65,7 +66,7 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         return false;
     }
 
-    /// <summary>Gives back the place of a connection that is closed.</summary>
+    /// <summary>Frees the slot of a connection that has been closed.</summary>
     public void Leave(IPAddress? from)
     {
         IPAddress network = UnfinishedHandshakes<ConnectionContext>.NetworkOf(from);
@@ -79,7 +80,10 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         }
     }
 
-    /// <summary>A connection begins; one that has not finished its beginning may have to go for it.</summary>
+    /// <summary>
+    /// Notes that a connection has started its handshake. This may close another connection whose handshake is
+    /// unfinished.
+    /// </summary>
     public void Begin(ConnectionContext connection)
     {
         connection.Features.Set(
@@ -92,11 +96,15 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         Close(evicted);
     }
 
-    /// <summary>Its beginning is done, or it is gone. False: it was finished before, or had to go.</summary>
+    /// <summary>Notes that a connection has finished its handshake, or has been closed.</summary>
+    /// <returns>False if the connection was already finished, or was evicted.</returns>
     public bool Finish(ConnectionContext connection) =>
         unfinished.Remove(connection.Features.Get<LinkedListNode<UnfinishedHandshakes<ConnectionContext>.Entry>>()!);
 
-    /// <summary>The oldest silent connection of a machine makes place for its next one.</summary>
+    /// <summary>
+    /// Closes the oldest connection of a machine whose handshake is unfinished, to make room for that machine's next
+    /// one. Returns whether there was such a connection.
+    /// </summary>
     private bool TryReplace(IPAddress network)
     {
         ConnectionContext? oldest = unfinished.Evict(network);

@@ -6,10 +6,14 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// Kestrel's sockets with <see cref="ClientConnections"/> in front. Kestrel's own limit counts later, when a connection
-/// gets a thread of the pool: in a flood the process would be out of file descriptors by then. Here a place is taken
-/// before the next connection is accepted, and given back when the socket is closed.
+/// Wraps Kestrel's socket listeners, so that <see cref="ClientConnections"/> admits or refuses each connection as soon
+/// as it is accepted.
 /// </summary>
+/// <remarks>
+/// Kestrel's own limit counts a connection later, when it gets a thread of the pool. In a flood, the process would be
+/// out of file descriptors by then. Here a slot is taken before the next connection is accepted, and freed when the
+/// socket is closed.
+/// </remarks>
 internal sealed class ClientListeners(IConnectionListenerFactory sockets, ClientConnections connections)
     : IConnectionListenerFactory
 {
@@ -47,7 +51,7 @@ internal sealed class ClientListeners(IConnectionListenerFactory sockets, Client
     }
 
     /// <summary>
-    /// A connection whose place is free when its socket is closed. Everything else is the connection's own.
+    /// Wraps a connection, and frees its slot when its socket is closed. All other members only delegate.
     /// </summary>
     private sealed class Counted(ConnectionContext inner, ClientConnections connections) : ConnectionContext
     {

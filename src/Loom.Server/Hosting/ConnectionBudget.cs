@@ -3,14 +3,14 @@ using Loom.Raft.Platform;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// How many connections of clients fit into the process: the limit of its file descriptors, less what the node itself
-/// has open, less a reserve. The node's own share is measured, since it grows with the state: a file for each 16 MiB of
-/// records.
+/// Computes how many client connections fit into the process: its limit of file descriptors, minus those that the node
+/// itself has open, minus a reserve. The node's own share is measured, because it grows with the state by one file for
+/// each 16 MiB of records.
 /// </summary>
 internal sealed class ConnectionBudget(long? limit, Func<int> countOpen)
 {
-    // For what the node opens until it is measured again: files of records, libraries, other members' connections, a
-    // backup.
+    // The reserve is for what the node opens before the next measurement: files of records, libraries, connections of
+    // other members, or a backup.
     private const int MaxReserve = 1024;
     private const int ReserveShare = 8;
     private const long MeasureMilliseconds = 10_000;
@@ -20,9 +20,9 @@ internal sealed class ConnectionBudget(long? limit, Func<int> countOpen)
 
     public static ConnectionBudget OfProcess() => new(FileDescriptors.Limit, FileDescriptors.CountOpen);
 
-    /// <summary>How many there may be. One caller at a time.</summary>
-    /// <param name="open">Connections that are open now.</param>
-    /// <param name="now">Milliseconds of a clock that does not go back.</param>
+    /// <summary>Returns the max number of client connections. It is not thread-safe.</summary>
+    /// <param name="open">The number of client connections that are open now.</param>
+    /// <param name="now">The time in milliseconds, on a monotonic clock.</param>
     public int Places(int open, long now)
     {
         if (limit is not { } most || most > int.MaxValue)
@@ -30,7 +30,8 @@ internal sealed class ConnectionBudget(long? limit, Func<int> countOpen)
             return int.MaxValue;
         }
 
-        // With few connections nothing is near its limit, and with many a count takes milliseconds.
+        // Measure rarely. With few connections no limit is near, and with many, counting the descriptors takes
+        // milliseconds.
         if (measureAt == long.MinValue || (now >= measureAt && open > most / 4))
         {
             own = countOpen() - open;

@@ -6,14 +6,14 @@ using Loom.Server.Configuration;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// Who may call over HTTP. Pages in a browser may if their origin is on the list (<c>--cors</c>). On cleartext a host
-/// name that is not on the other list is refused (<c>--host-whitelist</c>, all by default). Programs that are no
-/// browser send no origin, and are not asked for one.
+/// The middleware that keeps foreign web pages from calling the node. A page may call only if its origin is in
+/// <c>--cors</c>. A request without TLS must also name a host in <c>--host-whitelist</c>, which allows all by default.
+/// Programs other than browsers send no origin, and need none.
 /// </summary>
 /// <remarks>
-/// A browser sends a simple request (a POST of text) to any address and only hides the response from the page: by then a
-/// write is done. And a page can reach this machine by a name that its own server resolves to it; its requests name the
-/// page's origin then, too. So the origin is checked before the request runs.
+/// The origin is checked before the request runs, for two reasons. A browser sends a simple request (a POST of text) to
+/// any address and only hides the response from the page, but by then a write is done. And a page can reach this
+/// machine by a name that its own DNS server resolves to it. Those requests carry the page's origin too.
 /// </remarks>
 internal sealed class CrossOrigin(ServeSettings settings)
 {
@@ -24,8 +24,8 @@ internal sealed class CrossOrigin(ServeSettings settings)
 
     public Task RunAsync(HttpContext context, RequestDelegate next)
     {
-        // Both: a page can name any content type, but no browser speaks HTTP/2 without TLS, where the list of host
-        // names holds.
+        // Let gRPC pass, but test the protocol as well as the content type. A page can set any content type, but no
+        // browser speaks HTTP/2 without TLS, and the list of host names applies only without TLS.
         if (
             HttpProtocol.IsHttp2(context.Request.Protocol)
             && context.Request.ContentType?.StartsWith("application/grpc", StringComparison.Ordinal) == true

@@ -1,11 +1,13 @@
 namespace Loom.Server.Hosting;
 
-/// <summary>
-/// Gives garbage back to the system when the node has become idle. .NET would keep it for the next load, which is a
-/// quarter of a small node. The library leaves that choice to its application.
-/// </summary>
-/// <remarks>The collection stops all threads. So it is only for a heap that takes a small part of an election timeout.</remarks>
-/// <param name="electionTimeout">The member's.</param>
+/// <summary>Runs a full garbage collection when the node has become idle, to return memory to the system.</summary>
+/// <remarks>
+/// <para>.NET would keep that memory for the next load, and it is a quarter of what a small node uses. Only the node
+/// does this, because the library leaves the choice to its application.</para>
+/// <para>The collection stops all threads. So it runs only if the heap is small enough to take a small part of an
+/// election timeout.</para>
+/// </remarks>
+/// <param name="electionTimeout">This member's election timeout.</param>
 internal sealed class IdleCollection(TimeSpan electionTimeout)
 {
     private const int IdleSeconds = 3;
@@ -18,7 +20,7 @@ internal sealed class IdleCollection(TimeSpan electionTimeout)
     private long allocatedAtCollection;
     private int idleSeconds;
 
-    /// <summary>To be called once a second.</summary>
+    /// <summary>Collects garbage if a collection is due. Call it once a second.</summary>
     public void Tick()
     {
         // FASTER's pages are pinned, and cost a collection no time.
@@ -29,8 +31,12 @@ internal sealed class IdleCollection(TimeSpan electionTimeout)
         }
     }
 
-    /// <param name="allocated">Bytes since the process began.</param>
-    /// <param name="heap">Bytes that a collection may have to move.</param>
+    /// <summary>
+    /// Records one more second, and returns whether to collect now: the node is idle, has allocated enough since the
+    /// last collection, and has a heap that is small enough.
+    /// </summary>
+    /// <param name="allocated">The bytes allocated since the process started.</param>
+    /// <param name="heap">The bytes that a collection may have to move.</param>
     internal bool IsDue(long allocated, long heap)
     {
         idleSeconds = allocated - allocatedBefore <= IdleBytesPerSecond ? Math.Min(idleSeconds + 1, IdleSeconds) : 0;

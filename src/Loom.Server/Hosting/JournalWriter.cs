@@ -4,12 +4,22 @@ using Loom.Platform;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>Standard error, when systemd's journal reads it. The journal takes a line's priority from its prefix.</summary>
+/// <summary>
+/// Wraps standard error when systemd's journal reads it, and starts each line with the prefix from which the journal
+/// takes the line's priority.
+/// </summary>
 internal sealed class JournalWriter(TextWriter inner) : TextWriter
 {
     public override Encoding Encoding => inner.Encoding;
 
-    /// <summary>Every descendant of a service inherits the variable, so the stream that it names must be this one.</summary>
+    /// <summary>
+    /// Returns a <see cref="JournalWriter"/> around <paramref name="error"/> if the journal reads standard error, and
+    /// the unchanged writer otherwise.
+    /// </summary>
+    /// <remarks>
+    /// Every descendant of a service inherits <c>JOURNAL_STREAM</c>, so we check that the variable names this very
+    /// stream.
+    /// </remarks>
     public static TextWriter IfRead(TextWriter error, IDictionary environment) =>
         NativeCalls.IsLinux
         && environment["JOURNAL_STREAM"] is string stream

@@ -4,15 +4,15 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// The addresses of <c>--listen-metrics-urls</c>: /metrics and the health checks, and nothing else. Probes of
-/// Kubernetes and scrapers have no certificate, and the client port may ask for one.
+/// Restricts the addresses of <c>--listen-metrics-urls</c> to the metrics, the health checks and the version. They
+/// exist because Kubernetes probes and scrapers have no certificate, and the client port may ask for one.
 /// </summary>
 internal static class MetricsPort
 {
     private static readonly object Key = new();
     private static readonly string[] Served = ["/metrics", "/health", "/livez", "/readyz", "/version"];
 
-    /// <summary>Marks the connections of such an address.</summary>
+    /// <summary>Returns a connection middleware that marks each connection as one to a metrics address.</summary>
     public static ConnectionDelegate Mark(ConnectionDelegate next) =>
         connection =>
         {
@@ -20,7 +20,10 @@ internal static class MetricsPort
             return next(connection);
         };
 
-    /// <summary>On a marked connection any other path is not found.</summary>
+    /// <summary>
+    /// Responds with 404 if a marked connection asks for a path that is not served there, and passes all other requests
+    /// on.
+    /// </summary>
     public static Task RunAsync(HttpContext context, RequestDelegate next)
     {
         bool isMarked = context.Features.Get<IConnectionItemsFeature>()?.Items.ContainsKey(Key) == true;

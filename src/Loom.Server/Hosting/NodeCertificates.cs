@@ -7,12 +7,15 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// Opens the certificates of a node before its store: one that cannot be used must not leave a newly formed cluster
-/// behind.
+/// Loads the certificates of a node before its store opens, so that an unusable certificate does not leave a newly
+/// formed cluster behind.
 /// </summary>
 internal static class NodeCertificates
 {
-    /// <summary>Of the client port; null: no address is https.</summary>
+    /// <summary>
+    /// Loads the certificates of the client port, after creating those of <c>--auto-tls</c>. Returns null if no client
+    /// address uses TLS.
+    /// </summary>
     /// <exception cref="ConfigurationException">A file cannot be used.</exception>
     public static TlsPort? OpenClients(ServeSettings settings, ILoggerFactory loggers, Action<string> say)
     {
@@ -35,7 +38,10 @@ internal static class NodeCertificates
         return new TlsPort(Open(options, log, say), log);
     }
 
-    /// <summary>Of members: made where they are to be, looked at once; the store opens them itself.</summary>
+    /// <summary>
+    /// Checks the certificates for the connections between members, after creating those of <c>--peer-auto-tls</c>. It
+    /// does not keep them, because the store loads them itself.
+    /// </summary>
     /// <exception cref="ConfigurationException">A file cannot be used.</exception>
     public static void CheckPeers(ServeSettings settings, ILoggerFactory loggers, Action<string> say)
     {
@@ -58,7 +64,9 @@ internal static class NodeCertificates
         _ = Open(options, loggers.CreateLogger("Loom.Server.Tls"), say);
     }
 
-    /// <summary>Reads the files that the settings name, and makes none.</summary>
+    /// <summary>
+    /// Checks the certificate files that the settings name. It creates none, and so skips the self-signed ones.
+    /// </summary>
     /// <exception cref="ConfigurationException">A file cannot be used.</exception>
     public static void CheckFiles(ServeSettings settings, Action<string> say)
     {

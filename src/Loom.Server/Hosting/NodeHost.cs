@@ -10,23 +10,28 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>
-/// The life of a node process: open the store, serve, say "ready" once linearizable reads work, watch for a failure of
-/// the member, and on a signal hand leadership over, drain and close within five seconds.
-/// </summary>
+/// <summary>Runs a node process from its start to its stop.</summary>
+/// <remarks>
+/// It opens the store, serves clients, prints "ready" once linearizable reads work, and watches for a failure of the
+/// member. On a signal, it hands leadership over, drains the open calls and closes the store, within five seconds.
+/// </remarks>
 internal sealed class NodeHost
 {
-    /// <summary>In UTC, as the commands print it and take it, so a line leads straight to <c>loom revert --at</c>.</summary>
+    /// <summary>
+    /// The format of the log's timestamps. They are in UTC, as the commands print and accept times, so that a time from
+    /// the log can go straight into <c>loom revert --at</c>.
+    /// </summary>
     private const string TimeInLog = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
 
     /// <summary>
-    /// A node that cannot close in this time is left as it is: its log survives that, as it survives kill -9. The parts
-    /// of a stop share it.
+    /// The time that all steps of a stop share. A node that has not closed by then just exits. Its log survives that,
+    /// as it survives kill -9.
     /// </summary>
     private static readonly TimeSpan StopLimit = TimeSpan.FromMilliseconds(4700);
 
     /// <summary>
-    /// What hand-over and drain leave of it to the store, which has a deadline of its own below that.
+    /// The part of <see cref="StopLimit"/> that the handover and the drain must leave for closing the store. The
+    /// store's own deadline is shorter than this.
     /// </summary>
     private static readonly TimeSpan StoreShare = TimeSpan.FromMilliseconds(2800);
     private static readonly TimeSpan HandOverLimit = TimeSpan.FromMilliseconds(900);
@@ -37,7 +42,7 @@ internal sealed class NodeHost
     private readonly TextWriter output;
     private readonly ServiceManager systemd;
 
-    /// <summary>Measures a stop.</summary>
+    /// <summary>The clock that times the steps of a stop.</summary>
     private readonly TimeProvider time;
 
     public NodeHost(
@@ -57,8 +62,9 @@ internal sealed class NodeHost
     private bool IsObserver => settings.Store.Seeds.Count > 0;
 
     /// <summary>
-    /// Runs until a signal, <paramref name="stop"/>, or the failure of the member. Returns the exit code.
+    /// Runs the node until a signal arrives, <paramref name="stop"/> is cancelled, or the member fails.
     /// </summary>
+    /// <returns>The exit code of the process.</returns>
     public async Task<int> RunAsync(CancellationToken stop)
     {
         foreach (string warning in settings.Warnings)
@@ -78,7 +84,8 @@ internal sealed class NodeHost
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
         if (settings.ExitWithInput)
         {
-            // A background thread: a read of standard input cannot be cancelled, and must not hold the process.
+            // Use a background thread, because a read of standard input cannot be cancelled and must not keep the
+            // process alive.
             new Thread(() => WaitForEndOfInput(Stop)) { IsBackground = true, Name = "loom-stdin" }.Start();
         }
 
@@ -122,7 +129,8 @@ internal sealed class NodeHost
     }
 
     /// <summary>
-    /// What a start checks before it opens anything. It takes no port and no directory, so the node may run meanwhile.
+    /// Runs the checks that a start makes before it opens anything. It takes no port and no directory, so the node may
+    /// be running meanwhile.
     /// </summary>
     /// <exception cref="ConfigurationException">A setting or a certificate cannot be used.</exception>
     /// <exception cref="LoomException">The options of the store cannot be used.</exception>
@@ -148,7 +156,7 @@ internal sealed class NodeHost
         }
         catch (IOException)
         {
-            // As good as its end.
+            // A failed read counts as the end of the input.
         }
 
         stop();
@@ -181,7 +189,9 @@ internal sealed class NodeHost
         return await StopAsync(store, server);
     }
 
-    /// <summary>Store and client port start side by side. If one of them fails, neither is left open.</summary>
+    /// <summary>
+    /// Opens the store and starts the client port concurrently. If one of them fails, neither is left open.
+    /// </summary>
     private async Task<(ILoomReplica Store, NodeServer Server)> StartAsync(
         ILoggerFactory loggers,
         TlsPort? tls,
@@ -202,10 +212,11 @@ internal sealed class NodeHost
         }
     }
 
-    /// <summary>
-    /// etcd's "existing" says: never form a cluster. An empty directory then joins the members that it lists, or that
-    /// call it. Without a peer URL it could only form one.
-    /// </summary>
+    /// <summary>Throws if the node must join an existing cluster, but has neither data nor a peer URL.</summary>
+    /// <remarks>
+    /// etcd's <c>--initial-cluster-state existing</c> means "never form a cluster". A node with an empty directory then
+    /// joins the members that it lists, or that call it. Without a peer URL, it could only form a new cluster.
+    /// </remarks>
     private void RefuseToFormWhatExists()
     {
         if (
@@ -224,7 +235,9 @@ internal sealed class NodeHost
         }
     }
 
-    /// <summary>Returns the failure of the member, or null when the node is asked to stop.</summary>
+    /// <summary>
+    /// Polls the member once a second. Returns the member's failure, or null when the node is asked to stop.
+    /// </summary>
     private async Task<string?> WatchAsync(ILoomReplica store, CancellationToken stop)
     {
         IdleCollection memory = new(settings.Store.ElectionTimeout);
@@ -249,12 +262,17 @@ internal sealed class NodeHost
     }
 
     /// <summary>
-    /// Ready = this member has just served a linearizable read: it knows a leader with a quorum, and it has caught up.
-    /// systemd hears READY then, or with the first line that says what the member waits for (decision 0032).
+    /// Waits until this member has served a linearizable read, and then prints the "ready" line. Such a read proves
+    /// that the member knows a leader with a quorum, and has caught up.
     /// </summary>
+    /// <remarks>
+    /// systemd gets READY at that moment, or earlier with the first line that says what the member waits for (decision
+    /// 0032).
+    /// </remarks>
     private async Task AnnounceWhenReadyAsync(ILoomReplica store, NodeServer server, CancellationToken stop)
     {
-        // Most members are ready within the first pause, and print no such line.
+        // Use up the throttle's first line. Most members are ready within the first pause, and then print no "waiting"
+        // line.
         LogThrottle pace = new(firstSeconds: 5);
         _ = pace.TryTake();
         try
@@ -264,14 +282,15 @@ internal sealed class NodeHost
             {
                 try
                 {
-                    // A barrier goes on while the line below is written: with slow disks each one takes over a second.
+                    // The barrier keeps running while we print the line below, because with slow disks each barrier
+                    // takes over a second.
                     barrier ??= store.ConfirmAsync(stop).AsTask();
                     await barrier.WaitAsync(TimeSpan.FromSeconds(1), stop);
                     break;
                 }
                 catch (Exception exception) when (exception is LoomException or TimeoutException)
                 {
-                    // A stop may have come just after the time was over, or have failed the barrier.
+                    // A stop may have come just after the timeout, or may be the reason why the barrier failed.
                     stop.ThrowIfCancellationRequested();
                     barrier = exception is TimeoutException ? barrier : null;
                     if (store.Status.Raft.Failure is not null)
@@ -282,7 +301,8 @@ internal sealed class NodeHost
 
                 if (pace.TryTake())
                 {
-                    // The quorum may need members that are started only when this start has returned.
+                    // Report the start to systemd now, because the quorum may need members that are started only after
+                    // this start has returned.
                     string waiting = WaitingFor(store.Status);
                     systemd.Started(waiting);
                     Print(waiting);
@@ -291,7 +311,8 @@ internal sealed class NodeHost
                 await Task.Delay(50, stop);
             }
 
-            // Not the ready line: what the cluster can lose changes, and systemd would go on showing it.
+            // The status is not the ready line, because what the cluster can lose changes, and systemd would keep
+            // showing the old text.
             systemd.Started($"serves {string.Join(' ', server.Addresses.Bound)}; loom status shows the cluster");
             await HearVotersAsync(store, stop);
             Print(ReadyLine(store.Status, server.Addresses));
@@ -307,9 +328,13 @@ internal sealed class NodeHost
     }
 
     /// <summary>
-    /// The line says what may be lost. A new leader has not heard all voters yet, nor have they heard each other: those
-    /// that live respond at once, the others are named.
+    /// Waits up to a second until all voters and their links are known to be up, because the ready line says what the
+    /// cluster can lose.
     /// </summary>
+    /// <remarks>
+    /// A new leader has not heard from all voters yet, nor have they heard from each other. Live voters respond at
+    /// once, and the line names the others.
+    /// </remarks>
     private static async Task HearVotersAsync(ILoomReplica store, CancellationToken stop)
     {
         long until = Environment.TickCount64 + 1000;
@@ -328,7 +353,7 @@ internal sealed class NodeHost
         systemd.Stopping();
         server.Health.Stopping = true;
 
-        // It has its own timeout. Clients are still served meanwhile, and load balancers move on.
+        // Leaving has its own timeout. Clients are still served meanwhile, and load balancers move on.
         await store.LeaveAsync();
         Task limit = Task.Delay(StopLimit, time);
         Task end = HandOverAndEndAsync(store, server);
@@ -347,7 +372,7 @@ internal sealed class NodeHost
 
     private async Task HandOverAndEndAsync(ILoomReplica store, NodeServer server)
     {
-        // The hand-over and the drain share this time: a slow hand-over leaves less to the drain.
+        // The handover and the drain share this time, so a slow handover leaves less for the drain.
         using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
         LoomStatus status = store.Status;
         bool leads = status.Raft.Leader == status.Raft.MemberId;
@@ -372,8 +397,8 @@ internal sealed class NodeHost
         Task ended = server.StopAsync(drained);
         await ended.WaitAsync(drained).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // Calls that still wait are settled by the store that closes, while the web server aborts their connections,
-        // for which it takes a second of its own.
+        // Closing the store completes the calls that still wait. Meanwhile the web server aborts their connections,
+        // which takes it another second.
         await store.DisposeAsync();
         await ended;
         await server.DisposeAsync();
@@ -433,14 +458,14 @@ internal sealed class NodeHost
     {
         logging.SetMinimumLevel(settings.LogLevel);
 
-        // Frameworks log per call at Information and below: never on the hot path.
+        // The frameworks log each call at Information and below, which must never happen on the hot path.
         logging.AddFilter("Microsoft", settings.LogLevel > LogLevel.Warning ? settings.LogLevel : LogLevel.Warning);
         logging.AddFilter("Grpc", settings.LogLevel > LogLevel.Warning ? settings.LogLevel : LogLevel.Warning);
 
-        // Its one warning at start is about the mixed endpoint, which OnePort takes care of.
+        // Kestrel's one warning at the start is about HTTP/1 and HTTP/2 on one endpoint, which OnePort takes care of.
         logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel", LogLevel.Error);
 
-        // A start that fails is told in one sentence by RunAsync.
+        // RunAsync reports a failed start in one sentence, so the host need not log it.
         logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         if (settings.LogsJson)
         {

@@ -6,10 +6,13 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>What a node tells the doctor of its client port.</summary>
+/// <summary>Builds the report about a node's client port that <c>loom doctor</c> reads.</summary>
 internal static class NodePortReport
 {
-    /// <summary>Each setting is named here on purpose: bug reports carry them, so no secret may be among them.</summary>
+    /// <summary>
+    /// Returns the report for these settings. It lists each setting by hand on purpose: bug reports include them, so no
+    /// secret may be among them.
+    /// </summary>
     public static PortReport Of(ServeSettings settings) =>
         new()
         {

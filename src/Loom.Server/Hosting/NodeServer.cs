@@ -20,14 +20,16 @@ using Microsoft.Extensions.Options;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// The client port: serves one store, over gRPC and HTTP on the same addresses. It does not own the store.
+/// The web server of a node's client port. It serves one store, over gRPC and HTTP on the same addresses, and does not
+/// own that store.
 /// </summary>
 internal sealed class NodeServer : IAsyncDisposable
 {
-    // Bytes a second. Kestrel gives a write the time that it needs at this rate, and at least the timeout.
+    // The min rate at which a client must read, in bytes a second. Kestrel allows a write the time that it needs at
+    // this rate, and at least the timeout.
     private const double SlowestClient = 16 * 1024;
 
-    // Seconds. Kestrel looks once a second and takes nothing shorter.
+    // The min timeout for a response, in seconds. Kestrel checks once a second, and accepts nothing shorter.
     private const double LeastTimeout = 1.5;
 
     private readonly WebApplication application;
@@ -47,18 +49,21 @@ internal sealed class NodeServer : IAsyncDisposable
     public ClientConnections Connections { get; }
 
     /// <summary>
-    /// How long a stop waits for the last words of streams. They take milliseconds, unless a client does not read.
+    /// How long a stop waits for open streams to send their last messages. That takes milliseconds, unless a client
+    /// does not read.
     /// </summary>
     public TimeSpan StreamsTimeout { get; set; } = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
-    /// Binds and serves, once the store is open. Until then it prepares gRPC's methods, which takes a quarter of a start.
+    /// Starts the server, which binds its addresses once the store is open. Until then it prepares the gRPC methods,
+    /// which takes a quarter of a node's start.
     /// </summary>
-    /// <param name="opening">Brings what is served; not owned. Its failure is thrown here.</param>
-    /// <param name="settings">Where, and within which limits.</param>
-    /// <param name="tls">The certificates of https addresses; null: there are none.</param>
-    /// <param name="logging">Where the web host's logs go.</param>
-    /// <param name="cancellationToken">Ends the start.</param>
+    /// <param name="opening">The task that opens the store. The server does not own the store. If the task fails, this
+    /// method throws its exception.</param>
+    /// <param name="settings">The addresses and the limits.</param>
+    /// <param name="tls">The certificates of the https addresses, or null if there are no such addresses.</param>
+    /// <param name="logging">Configures where the web host's logs go.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <exception cref="ConfigurationException">An address cannot be bound.</exception>
     public static async Task<NodeServer> StartAsync(
         Task<ILoomReplica> opening,
@@ -72,17 +77,18 @@ internal sealed class NodeServer : IAsyncDisposable
         RequestBudget budget = RequestBudget.For(settings.Limits);
         CallBodies bodies = new(budget, settings.Limits);
 
-        // Empty: the usual builders read appsettings.json and watch the working directory with all folders below it.
-        // Clearing their sources does not end the watch. The data directory is often there:
-        // each write to the log would wake a thread of the web host, which cost a quarter of the throughput.
+        // Use the empty builder. The usual ones read appsettings.json and watch the working directory with all folders
+        // below it, even after their sources are cleared. The data directory is often there, so each write to the log
+        // would wake a thread of the web host. That cost a quarter of the throughput.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
 
         // Only what is given here counts: ASPNETCORE_URLS must not move a database's port.
         builder.Configuration.Sources.Clear();
         logging?.Invoke(builder.Logging);
 
-        // It would only tell of the begin and end of requests, at a level that is off. While any of its levels is on,
-        // the host makes an activity and a log scope for each request, and every wait in it carries both.
+        // This logger would only report the start and end of requests, at a level that is off. But while any of its
+        // levels is on, the host creates an activity and a log scope for each request, and every await in the request
+        // carries both.
         builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         CallLog.Use(builder.Services);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromMilliseconds(1500));
@@ -104,8 +110,8 @@ internal sealed class NodeServer : IAsyncDisposable
             sockets.CreateBoundListenSocket = endpoint => TcpKeepAlive.Listen(endpoint, settings.Limits.ResponseTimeout)
         );
 
-        // With the host's options and no others: only those have Kestrel's pool of memory. Kestrel takes the listeners
-        // that were added last.
+        // The transport must get the host's own options, because only those have Kestrel's memory pool. Kestrel uses
+        // the listener factory that was added last.
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new ClientListeners(
             new SocketTransportFactory(
                 services.GetRequiredService<IOptions<SocketTransportOptions>>(),
@@ -152,7 +158,7 @@ internal sealed class NodeServer : IAsyncDisposable
             ClientPort port = application.Services.GetRequiredService<ClientPort>();
             port.Start(() => NodePortReport.Of(settings), tls is null ? null : () => tls.Certificates);
 
-            // The clients of --auto-tls check no certificate, so its end does not stop them.
+            // The clients of --auto-tls verify no certificate, so its expiry does not stop them and is no fault.
             application.Services.GetRequiredService<HealthProbe>().PortFault = () =>
                 settings.ClientAutoTls ? null : port.Expired;
             await ListenAsync(application, settings, cancellationToken);
@@ -166,11 +172,11 @@ internal sealed class NodeServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Tries the ports before the data directory is touched: a node that was started with a wrong port must not leave a
-    /// newly formed cluster behind.
+    /// Checks that the client ports are free, and reserves them. This runs before the data directory is touched,
+    /// because a node that was started with a wrong port must not leave a newly formed cluster behind.
     /// </summary>
-    /// <returns>To be disposed of once they are open.</returns>
-    /// <exception cref="ConfigurationException">One is in use.</exception>
+    /// <returns>The reservation. Dispose of it once the ports are open.</returns>
+    /// <exception cref="ConfigurationException">A port or a socket is in use, or cannot be bound.</exception>
     public static ClaimedPorts RequireFreePorts(ServeSettings settings)
     {
         ClaimedPorts claimed = new();
@@ -208,8 +214,8 @@ internal sealed class NodeServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops taking connections and waits a bounded time for the calls under way; what is left when the token fires is
-    /// aborted.
+    /// Stops accepting connections, and waits a bounded time for the running calls. Calls that remain when the token is
+    /// cancelled are aborted.
     /// </summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -220,7 +226,7 @@ internal sealed class NodeServer : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The web host says so when its time was up. The rest of a stop must not be skipped for that.
+            // The web host throws this when its time is up. That must not skip the rest of the stop.
         }
     }
 
@@ -263,8 +269,8 @@ internal sealed class NodeServer : IAsyncDisposable
         kestrel.AddServerHeader = false;
         kestrel.AllowSynchronousIO = false;
 
-        // The preface is recognised by OnePort, which calls the connection h2; its scheme stays http, and Kestrel would
-        // reset such a stream.
+        // OnePort recognizes the HTTP/2 preface and announces the connection as h2. The scheme of its requests stays
+        // http, and without this option Kestrel would reset such a stream.
         kestrel.AllowAlternateSchemes = true;
         kestrel.RequestHeaderEncodingSelector = AuthorityEncoding.Select;
         KestrelServerLimits limits = kestrel.Limits;
@@ -273,8 +279,8 @@ internal sealed class NodeServer : IAsyncDisposable
         limits.KeepAliveTimeout = TimeSpan.FromDays(30);
         limits.MinRequestBodyDataRate = null;
 
-        // For streams of HTTP/2 whose client opens no window; a connection that takes nothing at all is the kernel's
-        // (TcpKeepAlive). Nothing is measured while nothing is to be sent.
+        // This rate catches HTTP/2 streams whose client opens no flow-control window. The kernel closes a connection
+        // that reads nothing at all (TcpKeepAlive). Nothing is measured while there is nothing to send.
         limits.MinResponseDataRate = new MinDataRate(
             SlowestClient,
             TimeSpan.FromSeconds(Math.Max(LeastTimeout, settings.Limits.ResponseTimeout.TotalSeconds))
@@ -382,7 +388,8 @@ internal sealed class NodeServer : IAsyncDisposable
         );
 
     /// <summary>
-    /// Signals are NodeHost's: the order of stopping (hand over, drain, close) is not the web host's business.
+    /// Keeps the web host from reacting to signals. <see cref="NodeHost"/> handles them, because it owns the order of a
+    /// stop: hand over, drain, close.
     /// </summary>
     private sealed class SilentLifetime : IHostLifetime
     {

@@ -9,20 +9,21 @@ using OpenTelemetry.Trace;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>
-/// Sends the node's spans to an OpenTelemetry collector; the only class that knows the SDK. A thread of the SDK sends
-/// them from a bounded queue, and drops spans when that is full. So no call waits for the collector.
-/// </summary>
+/// <summary>Sends the node's spans to an OpenTelemetry collector. It is the only class that uses the SDK.</summary>
+/// <remarks>
+/// A thread of the SDK sends the spans from a bounded queue, and spans are dropped when that queue is full. So no call
+/// waits for the collector.
+/// </remarks>
 internal sealed class NodeTracing : IDisposable
 {
-    /// <summary>What a stop of five seconds has left for the last spans.</summary>
+    /// <summary>The time for flushing the last spans, which is what remains of the five seconds of a stop.</summary>
     private const int FlushMilliseconds = 200;
 
     private readonly TracerProvider provider;
 
     private NodeTracing(TracerProvider provider) => this.provider = provider;
 
-    /// <summary>Null: tracing is off, or the SDK refuses its variables.</summary>
+    /// <summary>Starts sending traces. Returns null if tracing is off, or if the SDK refuses its variables.</summary>
     public static NodeTracing? Start(ServeSettings settings, ILoggerFactory loggers, Action<string> say)
     {
         if (settings.Tracing is not { } tracing)
@@ -30,7 +31,7 @@ internal sealed class NodeTracing : IDisposable
             return null;
         }
 
-        // Without a user, a password or a query: those may be secrets.
+        // The name for messages omits the user, the password and the query, because those may be secrets.
         string collector = tracing.Endpoint.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
         try
         {
@@ -68,7 +69,10 @@ internal sealed class NodeTracing : IDisposable
         provider.Dispose();
     }
 
-    /// <summary>Later attributes win: our defaults, then the variables, then the flags.</summary>
+    /// <summary>
+    /// Builds the attributes that describe this node. Later ones win: first our defaults, then the variables, then the
+    /// flags.
+    /// </summary>
     private static ResourceBuilder Resource(TracingSettings tracing, string member)
     {
         const string Service = "service.name",
@@ -100,7 +104,10 @@ internal sealed class NodeTracing : IDisposable
         );
     }
 
-    /// <summary>The SDK drops spans in silence. An operator who misses them needs a line in the log.</summary>
+    /// <summary>
+    /// An exporter that logs when exports start to fail and when they work again. The SDK drops spans silently, and an
+    /// operator who misses them needs a line in the log.
+    /// </summary>
     private sealed class TellingExporter(OtlpExporterOptions options, string collector, ILogger log)
         : OtlpTraceExporter(options)
     {

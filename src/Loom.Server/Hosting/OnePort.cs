@@ -3,14 +3,12 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>
-/// h2c (gRPC) and HTTP/1.1 on one cleartext port, as etcd does. Kestrel chooses the protocol of a connection before its
-/// first byte arrives, so this reads the first bytes, gives them back, and if they are HTTP/2's preface tells Kestrel
-/// what ALPN would have told it.
-/// </summary>
+/// <summary>Serves both HTTP/2 (for gRPC) and HTTP/1.1 on one cleartext port, as etcd does.</summary>
 /// <remarks>
-/// Kestrel's own time-outs start behind this, so a connection that says nothing has a bound of its own here: it costs
-/// one pending read for <see cref="Http2Preface.SilenceTimeout"/>.
+/// <para>Kestrel chooses the protocol of a connection before its first byte arrives. So this class peeks at the first
+/// bytes. If they are the HTTP/2 preface, it tells Kestrel what ALPN would have told it.</para>
+/// <para>Kestrel's own timeouts start only after this step, so a silent connection needs a timeout here. It costs one
+/// pending read for <see cref="Http2Preface.SilenceTimeout"/>.</para>
 /// </remarks>
 internal sealed class OnePort(ClientConnections connections, TimeSpan? timeout = null)
 {

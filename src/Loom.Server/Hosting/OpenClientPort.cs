@@ -4,10 +4,16 @@ using Loom.Server.Configuration;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>A client port that serves any caller: told once at start, except on a loopback address.</summary>
+/// <summary>
+/// Detects a client port that serves any caller without authentication, so that the node can warn once at its start. A
+/// loopback address needs no warning.
+/// </summary>
 internal static class OpenClientPort
 {
-    /// <summary>Asks the state whether there are users: the node must be ready. Null: the port is protected.</summary>
+    /// <summary>
+    /// Returns the warning about an open port, or null if the port is protected or the store cannot tell now. The node
+    /// must be ready, because this asks the store whether authentication is enabled.
+    /// </summary>
     public static async Task<string?> FindAsync(
         ILoomReplica store,
         ServeSettings settings,
@@ -20,15 +26,18 @@ internal static class OpenClientPort
         }
         catch (LoomException)
         {
-            // The leader was lost in this moment. A warning is not worth another try.
+            // The leader was lost just now. A warning is not worth a retry.
             return null;
         }
     }
 
-    /// <summary>Null: users or certificates are asked for, or only this machine reaches the port.</summary>
-    /// <param name="urls">Where clients are served, checked.</param>
-    /// <param name="tls">Of the https ones.</param>
-    /// <param name="hasUsers">Authentication is enabled.</param>
+    /// <summary>
+    /// Returns the warning about an open port, or null if callers need a user or a certificate, or only this machine
+    /// can reach the port.
+    /// </summary>
+    /// <param name="urls">The validated URLs at which clients are served.</param>
+    /// <param name="tls">The TLS options of the https URLs.</param>
+    /// <param name="hasUsers">Whether authentication is enabled.</param>
     public static string? Warning(IReadOnlyList<string> urls, TlsOptions? tls, bool hasUsers)
     {
         string[] open = hasUsers ? [] : OpenUrls(urls, tls);
@@ -38,7 +47,7 @@ internal static class OpenClientPort
                 + "or ask for certificates (https:// with --cert-file, --key-file, --client-cert-auth and --trusted-ca-file), or listen on 127.0.0.1 only";
     }
 
-    /// <summary>Those that other machines reach without a certificate.</summary>
+    /// <summary>Returns the URLs that other machines can use without a client certificate.</summary>
     public static string[] OpenUrls(IReadOnlyList<string> urls, TlsOptions? tls) =>
         [
             .. urls.Where(url =>

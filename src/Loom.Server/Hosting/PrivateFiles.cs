@@ -3,10 +3,13 @@ using Loom.Platform;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// What a node or a restore writes is for its own user. Its data directory is, when the node makes it, but an operator
-/// may have made one that all can enter; files in it would then be readable as well. The process's mask covers every
-/// file, those of libraries too. A library must not change it, so only the program does.
+/// Sets the process's umask, so that only its own user can read the files that a node or a restore writes.
 /// </summary>
+/// <remarks>
+/// A data directory that the node creates is private. But an operator may have created one that all users can enter,
+/// and its files would then be readable too. The umask covers every file, including those that libraries write. A
+/// library must not change the umask, so only the program does.
+/// </remarks>
 internal static class PrivateFiles
 {
     private const uint GroupAndOthers = 0x3F;
@@ -21,7 +24,10 @@ internal static class PrivateFiles
         }
     }
 
-    /// <summary>Before a program of the user is started: its files get the mode that the user expects.</summary>
+    /// <summary>
+    /// Restores the inherited umask. Call it before starting a program of the user, so that its files get the mode that
+    /// the user expects.
+    /// </summary>
     public static void NoLonger()
     {
         if (inherited is { } mask)

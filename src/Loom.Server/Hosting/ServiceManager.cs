@@ -3,13 +3,18 @@ using Microsoft.Extensions.Hosting.Systemd;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>Tells systemd how the node is, if systemd started it. A message that fails costs a warning, not the node.</summary>
+/// <summary>
+/// Reports the node's state to systemd, if systemd started it. A message that cannot be sent only causes a warning.
+/// </summary>
 /// <param name="say">Writes a line for the operator.</param>
 internal sealed class ServiceManager(Action<string> say)
 {
     private readonly SystemdNotifier systemd = new();
 
-    /// <summary>Ends <c>systemctl start</c>, and sets the line of <c>systemctl status</c>. May be repeated.</summary>
+    /// <summary>
+    /// Reports that the node has started, which lets <c>systemctl start</c> return, and sets the line of <c>systemctl
+    /// status</c>. It may be called repeatedly.
+    /// </summary>
     public void Started(string status) => Send(new ServiceState("READY=1\nSTATUS=" + status.ReplaceLineEndings(" ")));
 
     public void Stopping() => Send(new ServiceState("STOPPING=1\nSTATUS=stopping"));

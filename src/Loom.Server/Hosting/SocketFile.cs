@@ -5,16 +5,20 @@ using Loom.Store.Options;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// The file of a Unix socket for clients. A node that was killed leaves it behind, and it must go before the next start.
-/// Unlike etcd, the node deletes neither a socket that is served nor a file of another kind.
+/// Prepares the path of a Unix socket for clients. A node that was killed leaves the socket's file behind, and the next
+/// start must delete it. Unlike etcd, the node deletes neither a socket that is still served nor a file of another
+/// kind.
 /// </summary>
 internal static class SocketFile
 {
-    // What open(2) says of a socket: ENXIO on Linux, EOPNOTSUPP on macOS.
+    // The errors that open(2) returns for a socket: ENXIO on Linux, and EOPNOTSUPP on macOS.
     private const int NoSuchDevice = 6;
     private const int NotSupported = 102;
 
-    /// <exception cref="ConfigurationException">The socket cannot be made.</exception>
+    /// <summary>
+    /// Deletes a stale socket file at the URL's path, and checks that a new socket can be bound there.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The socket is in use, or cannot be created.</exception>
     public static void RequireFree(SocketUrl url)
     {
         try
@@ -54,7 +58,7 @@ internal static class SocketFile
             );
         }
 
-        // A frozen server with a full backlog would block the call.
+        // Connect without blocking, because a frozen server with a full backlog would block the call.
         using Socket caller = NewSocket();
         caller.Blocking = false;
         try
@@ -76,7 +80,7 @@ internal static class SocketFile
     {
         try
         {
-            // For writing too, so that a named pipe does not block.
+            // Open for writing too, so that the call does not block on a named pipe.
             File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite).Dispose();
             return false;
         }

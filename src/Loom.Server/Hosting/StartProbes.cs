@@ -12,17 +12,23 @@ using Microsoft.Extensions.Options;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// Serves the http addresses of <c>--listen-metrics-urls</c> while the store opens, which takes long with a large state.
-/// The member lives and is not ready. A supervisor that killed it now would make it begin again, and again.
+/// Answers health probes on the http addresses of <c>--listen-metrics-urls</c> while the store opens. It reports the
+/// member as live, but not ready.
 /// </summary>
-/// <remarks>The client port stays closed: a client that is refused tries the next member at once.</remarks>
+/// <remarks>
+/// Opening takes long with a large state. A supervisor that killed the member meanwhile would make it start over, again
+/// and again. The client port stays closed, because a client that is refused tries the next member at once.
+/// </remarks>
 internal sealed class StartProbes : IHttpApplication<HttpContext>
 {
     private const int MaxConnections = 32;
 
     private StartProbes() { }
 
-    /// <summary>Returns when the store is open or has failed, and the ports are free again.</summary>
+    /// <summary>
+    /// Serves the probes while the store opens. It returns when the store is open or has failed, and the ports are free
+    /// again.
+    /// </summary>
     public static async Task ServeUntilAsync(Task opening, ServeSettings settings)
     {
         Uri[] urls =

@@ -5,27 +5,29 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Loom.Server.Hosting;
 
-/// <summary>
-/// TCP's own probes on connections of clients, with Go's times, as etcd has them: a client whose machine has gone
-/// without a word is found within three minutes. HTTP/2 has pings of its own (<c>--grpc-keepalive-interval</c>); a
-/// quiet watch through the JSON gateway has nothing else. A client that is there but takes nothing of what is sent
-/// loses its connection, too: its responses are memory of this node.
-/// </summary>
+/// <summary>Configures TCP to close the connections of clients that have vanished or stopped reading.</summary>
+/// <remarks>
+/// <para>The keepalive probes use Go's times, as in etcd, so a client whose machine has vanished is found within three
+/// minutes. HTTP/2 has its own pings (<c>--grpc-keepalive-interval</c>), but a quiet watch through the JSON gateway has
+/// nothing else.</para>
+/// <para>A client that is alive but reads nothing also loses its connection, because its unsent responses take up
+/// memory of this node.</para>
+/// </remarks>
 internal static class TcpKeepAlive
 {
     private const int IdleSeconds = 15;
     private const int IntervalSeconds = 15;
     private const int Probes = 9;
 
-    /// <summary>Accepted sockets take the options of the one that listens.</summary>
+    /// <summary>Creates a bound socket with these options. The sockets that it accepts inherit them.</summary>
     /// <param name="endpoint">Where to listen.</param>
-    /// <param name="timeout">How long a client may take nothing of what is sent.</param>
+    /// <param name="timeout">How long a client may read nothing of what is sent to it.</param>
     public static Socket Listen(EndPoint endpoint, TimeSpan timeout)
     {
         Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
         if (endpoint is UnixDomainSocketEndPoint)
         {
-            // The kernel closes its connections with their processes.
+            // A Unix socket needs no probes, because the kernel closes its connections when their process ends.
             return socket;
         }
 

@@ -12,24 +12,27 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// TLS of a client port: certificates as they are at each handshake (<see cref="TlsFiles"/>), a time for handshakes,
-/// and a response for clients that speak cleartext here.
+/// Adds TLS to a client port. Each handshake has a timeout and uses the current certificates (<see cref="TlsFiles"/>),
+/// and a client that speaks cleartext HTTP gets an explanation.
 /// </summary>
 internal sealed class TlsPort(TlsFiles files, ILogger log)
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
-    // Go's server says this, so etcd does.
+    // Go's HTTP server sends this text, and so etcd does too.
     private static readonly byte[] CleartextResponse =
         "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"u8.ToArray();
     private const byte HandshakeRecord = 0x16;
 
     private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
 
-    /// <summary>What the port shows and trusts now. That is not what the files hold, if those cannot be used.</summary>
+    /// <summary>
+    /// The certificates that the port presents and trusts now. They differ from those in the files if the files have
+    /// become unusable.
+    /// </summary>
     public IReadOnlyList<CertificateReport> Certificates => CertificateReport.InUse("client", files);
 
-    /// <summary>Puts TLS before HTTP on a listening address.</summary>
+    /// <summary>Adds the TLS handshake to a listening address, before HTTP.</summary>
     public void Use(ListenOptions listen, ClientConnections connections)
     {
         listen.Use(next => connection => BeginAsync(next, connection, connections));
@@ -72,8 +75,8 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
         }
         finally
         {
-            // Still there: its handshake failed, and the reason is the client's alone unless the certificate was looked
-            // at.
+            // If the connection still counts as unfinished, its handshake has failed. We know the reason only if we
+            // checked the client's certificate.
             if (connections.Finish(connection) && connection.Features.Get<TlsCheck>()?.Refusal is { } refusal)
             {
                 Complain(connection, refusal);
@@ -81,7 +84,10 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
         }
     }
 
-    /// <summary>Looks at the first byte and gives it back.</summary>
+    /// <summary>
+    /// Peeks at the first byte, and returns whether it starts a TLS handshake. A client that speaks cleartext is
+    /// logged, and gets an error response if it speaks HTTP/1.
+    /// </summary>
     private async Task<bool> SpeaksTlsAsync(ConnectionContext connection)
     {
         PipeReader input = connection.Transport.Input;
@@ -125,7 +131,8 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
     }
 
     /// <summary>
-    /// A client that is set up wrongly tries again and again: one line in ten seconds is enough to find it.
+    /// Logs why a client was refused. A misconfigured client retries again and again, so one line in ten seconds is
+    /// enough to find it.
     /// </summary>
     private void Complain(ConnectionContext connection, string trouble)
     {

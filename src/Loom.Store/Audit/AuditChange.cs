@@ -8,8 +8,8 @@ using Loom.Store.Rules;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// What the feed says of an entry, beside its keys. It follows from the entry and from what that changed, so every
-/// member says the same. Values, password hashes and tokens never get here.
+/// What the audit feed records about one command, apart from its keys. It is derived only from the command and from
+/// what the command changed, so every member records the same. It never includes values, password hashes or tokens.
 /// </summary>
 internal readonly record struct AuditChange(
     string Operation,
@@ -18,7 +18,10 @@ internal readonly record struct AuditChange(
     (string Name, string Text)[] Details
 )
 {
-    /// <summary>Null: the command changed nothing, or it only keeps leases or tokens alive.</summary>
+    /// <summary>
+    /// Returns the description of a command, or null if the command changed nothing or only kept leases or tokens
+    /// alive.
+    /// </summary>
     public static AuditChange? Of(Command command, WriteBatch batch)
     {
         if (command is AuditNoteCommand note)
@@ -54,8 +57,9 @@ internal readonly record struct AuditChange(
     }
 
     /// <summary>
-    /// Whether a record is about users, roles, members, settings or a backup. Only root or a member can cause one, and
-    /// retention keeps it longer than others. Any user can cause logins.
+    /// Returns whether an operation concerns users, roles, members, settings, an import or a backup. Only root or a
+    /// member can cause such a record, and retention keeps it longer than others. Logins do not count, because any user
+    /// can cause them.
     /// </summary>
     public static bool IsAdministrative(string operation) =>
         operation
@@ -68,7 +72,10 @@ internal readonly record struct AuditChange(
         || operation.StartsWith("import-", StringComparison.Ordinal)
         || operation.StartsWith("auth-", StringComparison.Ordinal);
 
-    /// <summary>All members and settings, and not the difference: a restarted member does not know those before.</summary>
+    /// <summary>
+    /// Returns the description of a new configuration. It lists all members and settings and not the difference,
+    /// because a restarted member does not know the previous configuration.
+    /// </summary>
     public static AuditChange Of(Configuration members)
     {
         IEnumerable<string> all = members.Members.Select(member =>
@@ -131,7 +138,9 @@ internal readonly record struct AuditChange(
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>In hexadecimal, as etcdctl writes them.</summary>
+    /// <summary>
+    /// Returns the detail that lists the changed leases. The ids are in hexadecimal, as etcdctl prints them.
+    /// </summary>
     private static (string, string) Leases(WriteBatch batch) =>
         (
             "lease",

@@ -7,20 +7,24 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Audit;
 
-/// <summary>Up to where the feed has lost changes that no file tells of yet, and why.</summary>
+/// <summary>
+/// A gap in the audit feed that no file records yet: the position up to which changes were lost, and the reason.
+/// </summary>
 internal sealed record AuditLoss(AuditPosition Through, GapReason Reason);
 
 /// <summary>
-/// Writes down what the applier has decided (decision 0047). It only looks: nothing here changes the state, and no
-/// failure of a write stops the applier. The applier's lock guards all but <see cref="Flush"/> and <see cref="Loss"/>.
+/// Writes the audit feed, which records each change that the applier has made (decision 0047). It only observes: it
+/// never changes the state, and a failed write of the feed does not stop the applier. The applier's lock guards all
+/// members but <see cref="Flush"/> and <see cref="Loss"/>.
 /// </summary>
 /// <remarks>
-/// No gap after a crash: the feed is flushed before each checkpoint, and the log is replayed from a checkpoint.
-/// No repeat: the replay skips each place that the files have already.
+/// A crash leaves no gap, because the feed is flushed before each checkpoint, and the Raft log is replayed from a
+/// checkpoint. It leaves no duplicate either, because the replay skips each position that the files already have.
 /// </remarks>
 internal sealed class AuditFeed(AuditFiles files, ILogger log)
 {
-    // A record ends once its keys have so many bytes. Cursors name parts: every version must cut at the same keys.
+    // A record ends once its keys reach this size. Cursors name these parts, so every version of Loom must cut at the
+    // same keys.
     private const int PartBytes = 64 << 10;
     private const int PartsOfWrite = 1_000_000;
     private const int BytesBesideKey = 3;
@@ -29,17 +33,20 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
 
     private readonly FrameBuffer frames = new();
 
-    // The place of the last frame that was made, whether it is written, waits in the buffer, or was lost.
+    // The position of the last frame that was made, whether that is written, waits in the buffer, or was lost.
     private AuditPosition last = AuditPosition.Start;
     private volatile AuditLoss? loss;
     private long complainAt;
 
     public AuditFiles Files => files;
 
-    /// <summary>Null unless the last write failed.</summary>
+    /// <summary>The gap that failed writes have left, or null if the last write succeeded.</summary>
     public AuditLoss? Loss => loss;
 
-    /// <summary>From now on records have the date of the cluster, so a search by time finds them on each member (T6).</summary>
+    /// <summary>
+    /// Sets the clock that dates the records. Pass the cluster's agreed date, so that a search by time finds the same
+    /// records on each member (rule T6).
+    /// </summary>
     public void DateBy(TimeProvider time) => frames.Time = time;
 
     public void Open(ulong cluster)
@@ -58,7 +65,10 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     }
 
     /// <summary>Adds the records of one entry: more than one if it changed many keys.</summary>
-    /// <remarks>Of a shared entry, <paramref name="write"/> is the number of the write. Each has its own range of parts.</remarks>
+    /// <remarks>
+    /// If several writes share an entry, <paramref name="write"/> is the number of this one. Each write has its own
+    /// range of part numbers.
+    /// </remarks>
     public void Add(
         long index,
         long clusterTime,
@@ -99,8 +109,8 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     }
 
     /// <summary>
-    /// A checkpoint at this entry begins. A mark says that the entries since the last record changed nothing; else the
-    /// next start would take them for a gap.
+    /// Writes a mark when a checkpoint starts at this log index. The mark says that the entries since the last record
+    /// changed nothing. Without it, the next start would take them for a gap.
     /// </summary>
     public void Reach(long index)
     {
@@ -114,7 +124,10 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         Write();
     }
 
-    /// <summary>The state stands at this entry, and the applier has not seen the entries up to it.</summary>
+    /// <summary>
+    /// Records a gap up to this log index, because the state has reached it without the applier seeing the entries in
+    /// between.
+    /// </summary>
     public void Jump(long index, GapReason reason)
     {
         if (AuditPosition.Behind(index) is var at && at.IsAfter(last))
@@ -125,10 +138,15 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         }
     }
 
-    /// <summary>Shows readers what was added. Called before the applier publishes it, and so before its caller gets the result.</summary>
+    /// <summary>
+    /// Writes the buffered frames to the file, where readers can see them. The applier calls it before it publishes the
+    /// changes, and so before any caller gets its result.
+    /// </summary>
     public void Write() => Write(frames.HasRecord || loss is not null ? GapReason.WriteFailed : GapReason.None);
 
-    /// <summary>On the thread that writes a checkpoint, before the checkpoint counts.</summary>
+    /// <summary>
+    /// Makes the written frames durable. The checkpoint's thread calls it before the checkpoint counts.
+    /// </summary>
     public void Flush()
     {
         try
@@ -149,7 +167,11 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         }
     }
 
-    /// <param name="lostAs">What a failure means. None: the buffer holds only a mark, and nothing is lost with it.</param>
+    /// <summary>
+    /// Appends the buffered frames to the files. After a failure it logs an error, and remembers the gap.
+    /// </summary>
+    /// <param name="lostAs">The reason to record if the write fails. It is None if the buffer holds only a mark, whose
+    /// loss leaves no gap.</param>
     private void Write(GapReason lostAs)
     {
         if (frames.Length == 0)

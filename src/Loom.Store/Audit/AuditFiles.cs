@@ -4,18 +4,25 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Audit;
 
-/// <summary>One file of the feed: the place of its first frame, and the bytes that a reader may read.</summary>
+/// <summary>
+/// One file of the audit feed: the position of its first frame, its path, and how many of its bytes a reader may read.
+/// </summary>
 internal readonly record struct AuditSegment(AuditPosition First, string Path, long Length)
 {
-    /// <summary>This process has written all of it, and no administrative record. So retention need not read it.</summary>
+    /// <summary>
+    /// True if this process has written the whole file, and put no administrative record into it. Retention then need
+    /// not read the file before it deletes it.
+    /// </summary>
     public bool IsOrdinary { get; init; }
 }
 
-/// <summary>What a reader needs to know at one moment.</summary>
+/// <summary>
+/// Tells a reader which file of the audit feed to read, and what came before and after that file at one moment.
+/// </summary>
 /// <param name="Segment">The file to read.</param>
-/// <param name="IsOldest">Retention has taken all before it.</param>
-/// <param name="Next">The place at which the next file begins; null: this is the newest.</param>
-/// <param name="Last">The place of the last frame of the newest file.</param>
+/// <param name="IsOldest">True if no older file exists, because retention has deleted any that did.</param>
+/// <param name="Next">The position at which the next file starts, or null if this is the newest file.</param>
+/// <param name="Last">The position of the last frame of the newest file.</param>
 internal readonly record struct SegmentView(
     AuditSegment Segment,
     bool IsOldest,
@@ -23,17 +30,20 @@ internal readonly record struct SegmentView(
     AuditPosition Last
 )
 {
-    /// <summary>It holds only the administrative records of older files. Retention has taken what lay between them.</summary>
+    /// <summary>
+    /// True if the file holds only the administrative records of older files. Retention has deleted the records between
+    /// them.
+    /// </summary>
     public bool IsThinned { get; init; }
 }
 
 /// <summary>
-/// The files of the feed in <c>audit/</c>, each named by the cursor of its first frame. One thread appends. Any thread
-/// may flush, or ask where to read. Files of another cluster are left alone.
+/// Manages the files of the audit feed in <c>audit/</c>, each named after the cursor of its first frame. One thread
+/// appends. Any thread may flush, or ask where to read. Files of another cluster are left alone.
 /// </summary>
 /// <remarks>
-/// Before retention deletes a file, its administrative records move to <c>audit/kept/</c>. That is a feed of the same
-/// form with an eighth of the bytes, which no writer of keys can fill.
+/// Before retention deletes a file, its administrative records are moved to <c>audit/kept/</c>. That is a second feed
+/// in the same format, with an eighth of the size limit. So a user who writes many keys cannot push those records out.
 /// </remarks>
 internal sealed class AuditFiles(string dataDirectory, long retentionBytes, string name = AuditFiles.Name) : IDisposable
 {
@@ -45,7 +55,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
     private readonly AuditFiles? kept =
         name == Name ? new(Path.Combine(dataDirectory, Name), retentionBytes / 8, "kept") : null;
 
-    // Retention takes one file at a time, so an eighth at most. The applier flushes a full file, so none is large.
+    // Retention deletes whole files, so it drops at most an eighth of the feed at once. Files are also small because
+    // the applier flushes each one when it is full.
     private readonly long segmentBytes = Math.Min(retentionBytes / 8, 8 << 20);
     private readonly Lock gate = new();
     private readonly List<AuditSegment> segments = [];
@@ -56,7 +67,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
 
     public ulong Cluster { get; private set; }
 
-    /// <summary>The place of the last frame that was written.</summary>
+    /// <summary>The position of the last frame that was written.</summary>
     public AuditPosition Last
     {
         get
@@ -70,7 +81,10 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
 
     public static FileStream OpenToRead(string path) => new(path, FileMode.Open, FileAccess.Read, Sharing, 64 << 10);
 
-    /// <summary>Finds the files and their end. Only the newest can be torn: each other one was flushed when it was full.</summary>
+    /// <summary>
+    /// Finds the files of a cluster's feed, and the end of the newest. Only the newest file can be torn, because each
+    /// other one was flushed when it became full.
+    /// </summary>
     public void Open(ulong cluster)
     {
         kept?.Open(cluster);
@@ -88,7 +102,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
             (long length, end) = Scan(found[^1].Path);
             if (length > 0)
             {
-                // What follows a bad frame is not cut off: if it is damage, an operator may still want those bytes.
+                // Do not truncate after a bad frame. If it is damage, an operator may still want the bytes that follow.
                 mayContinue = length == found[^1].Length;
                 found[^1] = found[^1] with { Length = length };
                 break;
@@ -105,12 +119,12 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
             (Cluster, last, totalBytes) = (cluster, end, found.Sum(segment => segment.Length));
         }
 
-        // A process that was killed has left bytes that the next flush must cover.
+        // Open the newest file, because a killed process may have left unflushed bytes that the next flush must cover.
         newest?.Dispose();
         newest = found.Count == 0 ? null : File.OpenHandle(found[^1].Path, FileMode.Open, FileAccess.Write, Sharing);
     }
 
-    /// <summary>Writes frames, without a flush. If it throws, readers see none of them.</summary>
+    /// <summary>Appends frames without flushing them. If it throws, readers see none of them.</summary>
     public void Append(FrameBuffer frames, AuditPosition end)
     {
         if (mayContinue && segments[^1].Length < segmentBytes)
@@ -145,7 +159,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
             }
             finally
             {
-                // Also if its records could not be kept: the bound holds, and a reader finds a gap.
+                // Delete the file even if its records could not be kept. The size limit then holds, and a reader finds
+                // a gap.
                 lock (gate)
                 {
                     segments.RemoveAt(0);
@@ -157,7 +172,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         }
     }
 
-    /// <summary>Makes all durable that was appended before.</summary>
+    /// <summary>Makes all frames durable that were appended before the call.</summary>
     public void Flush()
     {
         try
@@ -173,7 +188,10 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         }
     }
 
-    /// <summary>The last file that begins at a place or before it, else the oldest. Null: there is no file.</summary>
+    /// <summary>
+    /// Returns the last file that starts at or before a position, or else the oldest file. It returns null if there is
+    /// no file.
+    /// </summary>
     public SegmentView? Find(AuditPosition at)
     {
         lock (gate)
@@ -196,7 +214,10 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         kept?.Dispose();
     }
 
-    /// <summary>Behind a bad first frame may lie records that no replay brings again. The name must be free for a replay.</summary>
+    /// <summary>
+    /// Renames a file whose first frame is bad to <c>.bad</c>, or deletes it if it is empty. The name must be free for
+    /// the replay, but the file may hold later records that no replay brings back.
+    /// </summary>
     private static void PutAside(AuditSegment segment)
     {
         if (segment.Length == 0)
@@ -221,7 +242,10 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         return (length, end);
     }
 
-    /// <summary>They are durable here when this returns. After a crash, some of them may be here already.</summary>
+    /// <summary>
+    /// Copies the administrative records of a file into this feed, and returns when they are durable. It skips those
+    /// that were already copied before a crash.
+    /// </summary>
     private void TakeAdministrative(AuditSegment from)
     {
         if (from.IsOrdinary)

@@ -5,17 +5,19 @@ using Loom.Platform;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// A frame of a file of the feed, as it is read (docs/contribute/data-files.md). It holds a record, or it is a mark
-/// without one.
-/// Either says: the feed has no record between <see cref="Previous"/> and <see cref="At"/>. So whatever makes a
-/// frame go missing, the next one shows it.
+/// Reads one frame of an audit file (docs/contribute/data-files.md). A frame holds a record, or it is a mark without
+/// one.
 /// </summary>
+/// <remarks>
+/// Each frame also states that the feed has no record between <see cref="Previous"/> and <see cref="At"/>. So if a
+/// frame goes missing, for whatever reason, the next frame reveals the gap.
+/// </remarks>
 internal readonly struct AuditFrame(byte[] bytes)
 {
     public const int HeaderBytes = 44;
     public const byte Format = 1;
 
-    // More than the longest frame that is written: a length above it is damage.
+    // No frame that is written is this long, so a greater length is damage.
     private const int MaxBytes = 1 << 20;
 
     public AuditPosition Previous => PositionAt(12);
@@ -26,7 +28,9 @@ internal readonly struct AuditFrame(byte[] bytes)
 
     public bool IsMark => bytes.Length == HeaderBytes;
 
-    /// <summary>Why the frames before this one are missing, if the writer knew that they are.</summary>
+    /// <summary>
+    /// Why the frames before this one are missing, if the writer knew about the gap. Otherwise it is None.
+    /// </summary>
     public GapReason Reason => (GapReason)bytes[9];
 
     public int Length => bytes.Length;
@@ -43,7 +47,9 @@ internal readonly struct AuditFrame(byte[] bytes)
         }
     }
 
-    /// <summary>The next frame. Null: the file ends here, or the frame is torn or damaged.</summary>
+    /// <summary>
+    /// Reads the next frame. Returns null at the end of the file, or if the frame is torn or damaged.
+    /// </summary>
     public static AuditFrame? Read(Stream file)
     {
         Span<byte> head = stackalloc byte[8];
@@ -68,7 +74,10 @@ internal readonly struct AuditFrame(byte[] bytes)
         return isWhole ? new AuditFrame(bytes) : null;
     }
 
-    /// <summary>The record of a frame that is no mark, with the keys that begin with a prefix.</summary>
+    /// <summary>
+    /// Decodes the record in this frame, and keeps only the keys that start with a prefix. The frame must not be a
+    /// mark.
+    /// </summary>
     public AuditRecord ToRecord(ulong cluster, ReadOnlySpan<byte> prefix)
     {
         int at = HeaderBytes + 16;

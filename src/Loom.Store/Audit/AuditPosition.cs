@@ -3,19 +3,22 @@ using System.Globalization;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// A place in the feed, the same on every member: the index of an entry of the log, and a part of it. The last part of
-/// an entry with one write is <see cref="Whole"/>, so its place is also "behind this entry".
+/// A position in the audit feed, which is the same on every member: the index of a log entry, and the number of a part
+/// of that entry. If an entry has one write, its last part has the number <see cref="Whole"/>, so that position also
+/// means "after this entry".
 /// </summary>
 internal readonly record struct AuditPosition(long Index, int Part)
 {
     public const int Whole = int.MaxValue;
 
-    /// <summary>Before the first entry.</summary>
+    /// <summary>The position before the first entry.</summary>
     public static AuditPosition Start => Behind(0);
 
     public static AuditPosition Behind(long index) => new(index, Whole);
 
-    /// <summary>Reads what <see cref="Cursor"/> writes. Null: it is no cursor.</summary>
+    /// <summary>
+    /// Parses a text that <see cref="Cursor"/> has returned. Returns null if the text is not a cursor.
+    /// </summary>
     public static (ulong Cluster, AuditPosition At)? Parse(string cursor)
     {
         CultureInfo plain = CultureInfo.InvariantCulture;
@@ -30,7 +33,10 @@ internal readonly record struct AuditPosition(long Index, int Part)
             : null;
     }
 
-    /// <summary>It names the cluster, because a restored cluster uses the same indexes for other changes.</summary>
+    /// <summary>
+    /// Returns this position as the cursor text that users see. It includes the cluster id, because a restored cluster
+    /// uses the same indexes for other changes.
+    /// </summary>
     public string Cursor(ulong cluster) =>
         Part == Whole
             ? string.Create(CultureInfo.InvariantCulture, $"{cluster:x}-{Index}")

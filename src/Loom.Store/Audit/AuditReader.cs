@@ -3,8 +3,8 @@ using System.Text;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// Reads the feed page by page, and finds its gaps. It holds no file and no lock between two pages, so a slow reader
-/// holds up neither the applier nor retention.
+/// Reads the audit feed page by page, and reports its gaps. It holds no file and no lock between two pages, so a slow
+/// reader delays neither the applier nor retention.
 /// </summary>
 internal sealed class AuditReader
 {
@@ -16,12 +16,13 @@ internal sealed class AuditReader
     private readonly ulong cluster;
     private List<AuditRecord> page = [];
 
-    // The file that is read, by the place of its first frame, and how far.
+    // The file that is being read: the position of its first frame, its path, and the offset reached.
     private AuditPosition segment;
     private string path = "";
     private long offset;
 
-    /// <exception cref="LoomException">InvalidRequest: the query's cursor is none.</exception>
+    /// <summary>Creates a reader that starts after the query's cursor, or at the oldest record.</summary>
+    /// <exception cref="LoomException">InvalidRequest: the query's cursor is not valid.</exception>
     public AuditReader(AuditFeed feed, AuditQuery query)
     {
         (this.feed, this.query, cluster) = (feed, query, feed.Files.Cluster);
@@ -46,17 +47,20 @@ internal sealed class AuditReader
         segment = Position;
     }
 
-    /// <summary>All up to here is read, or was reported as a gap.</summary>
+    /// <summary>The position up to which everything was read, or reported as a gap.</summary>
     public AuditPosition Position { get; private set; } = AuditPosition.Start;
 
-    /// <summary>The last page ended where the feed ended at that time.</summary>
+    /// <summary>Whether the last page reached what was then the end of the feed.</summary>
     public bool IsAtEnd { get; private set; }
 
-    /// <summary>The next records that the query wants. It may be empty before the end.</summary>
-    /// <exception cref="LoomException">Failed: the system refuses to read a file. That is no gap.</exception>
+    /// <summary>
+    /// Returns the next records that match the query. A page may be empty although the end is not reached.
+    /// </summary>
+    /// <exception cref="LoomException">MemberFailed: the operating system refuses to read a file. That does not count
+    /// as a gap.</exception>
     public List<AuditRecord> NextPage()
     {
-        // Before the files: if they tell of this loss by now, the reader passes it there.
+        // Take the loss before reading the files. If they record it by then, the reader passes it there.
         AuditLoss? loss = feed.Loss;
         IsAtEnd = feed.Files.Find(segment) is not { } view || Read(view);
         if (IsAtEnd && loss is not null && loss.Through.IsAfter(Position))
@@ -79,7 +83,9 @@ internal sealed class AuditReader
             _ => "damage",
         };
 
-    /// <summary>Returns whether the end of the feed is reached.</summary>
+    /// <summary>
+    /// Reads the next part of a file, or moves on to the next file. Returns whether the end of the feed is reached.
+    /// </summary>
     private bool Read(SegmentView view)
     {
         if (view.Segment.Path != path)
@@ -95,7 +101,7 @@ internal sealed class AuditReader
 
         if (!isIntact && feed.Files.Find(segment)?.Segment.Path != path)
         {
-            // Retention has just taken the file. Some of its records are in another one now.
+            // Retention has just deleted the file. Its administrative records are in another file now.
             return false;
         }
 
@@ -118,7 +124,9 @@ internal sealed class AuditReader
         return true;
     }
 
-    /// <summary>False: the rest of the file cannot be used.</summary>
+    /// <summary>
+    /// Reads up to one page of frames from a file. Returns false if the rest of the file is damaged or gone.
+    /// </summary>
     private bool ReadFrames(SegmentView view)
     {
         try
@@ -158,7 +166,7 @@ internal sealed class AuditReader
             return;
         }
 
-        // What is missing before a frame is older than the frame.
+        // A gap before a frame is older than the frame, so it too is skipped if the frame is too old for the query.
         bool isWanted = frame.Time >= query.Since;
         if (isWanted && frame.Previous.IsAfter(Position))
         {

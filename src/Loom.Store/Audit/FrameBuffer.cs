@@ -6,10 +6,13 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Audit;
 
-/// <summary>Frames on their way to a file, in the bytes that <see cref="AuditFrame"/> reads.</summary>
+/// <summary>
+/// Encodes frames of the audit feed, and buffers them until they are written. <see cref="AuditFrame"/> decodes them.
+/// </summary>
 internal sealed class FrameBuffer
 {
-    // Three bytes for each still fit a length of 16 bits. The ids of 1,024 leases fit.
+    // A longer text is cut off. At three bytes for each character, this still fits a length field of 16 bits, and it is
+    // enough for the ids of 1,024 leases.
     private const int MaxTextChars = 20_000;
 
     private readonly WireWriter writer = new(keptBytes: int.MaxValue);
@@ -20,12 +23,12 @@ internal sealed class FrameBuffer
 
     public ReadOnlySpan<byte> Span => writer.Written;
 
-    /// <summary>The place of the first frame.</summary>
+    /// <summary>The position of the first frame in the buffer.</summary>
     public AuditPosition First { get; private set; }
 
     public bool HasRecord { get; private set; }
 
-    /// <summary>It has a record that retention keeps longer.</summary>
+    /// <summary>Whether the buffer has an administrative record, which retention keeps longer.</summary>
     public bool HasAdministrative { get; private set; }
 
     public void Clear()
@@ -34,7 +37,7 @@ internal sealed class FrameBuffer
         (HasRecord, HasAdministrative) = (false, false);
     }
 
-    /// <summary>A frame of another file, as it is.</summary>
+    /// <summary>Adds a frame from another file, unchanged.</summary>
     public void AddCopy(AuditFrame frame)
     {
         First = Length == 0 ? frame.At : First;

@@ -4,7 +4,9 @@ using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Reads the file of a backup, encrypted or not. <see cref="BackupSave"/> writes one.</summary>
+/// <summary>
+/// Reads, verifies and installs backup files, whether encrypted or not. <see cref="BackupSave"/> writes them.
+/// </summary>
 internal static class BackupFile
 {
     public const int BufferBytes = 1 << 20;
@@ -43,7 +45,8 @@ internal static class BackupFile
                 .ConfigureAwait(false);
             if (backup.Header.State.Import is not null)
             {
-                // Only a recovery writes one. Its raised revision would keep the import from ever finishing.
+                // Only a recovery writes such a backup. The revision that a restore raises would keep the import from
+                // ever finishing.
                 throw RaftException.CannotOpen(
                     "It holds only a part of an import from etcd. Import into a new cluster: etcd still has all data."
                 );
@@ -58,9 +61,12 @@ internal static class BackupFile
         }
     }
 
-    /// <summary>Reads a backup that was inspected once more, and completes an installation with it.</summary>
-    /// <exception cref="RaftException">Corruption: it gives no state, or another one than it names.</exception>
-    /// <exception cref="IOException">It is not the one that was inspected.</exception>
+    /// <summary>
+    /// Reads an inspected backup a second time, writes its chunks into an installation, and completes that.
+    /// </summary>
+    /// <exception cref="RaftException">Corruption: the backup yields no state, or another one than its header
+    /// describes.</exception>
+    /// <exception cref="IOException">The file has changed since it was inspected.</exception>
     public static async Task InstallAsync(
         BackupSource source,
         LoomBackupKeys? keys,
@@ -89,7 +95,9 @@ internal static class BackupFile
         installation.Complete();
     }
 
-    /// <summary>Reads a backup to its end, and returns its hash. It checks every byte, but does not decode the records.</summary>
+    /// <summary>
+    /// Reads a backup to its end, and returns its hash. It checks every byte, but does not decode the records.
+    /// </summary>
     /// <exception cref="RaftException">Corruption: it is damaged. CannotOpen: the keys do not fit.</exception>
     public static async Task<string> ReadHashAsync(
         BackupSource source,
@@ -100,9 +108,10 @@ internal static class BackupFile
             await ReadChunksAsync(source, keys, static (_, _) => { }, cancellationToken).ConfigureAwait(false)
         );
 
-    /// <summary>Returns what a backup says of itself at its start. The rest is not read, and not checked.</summary>
-    /// <exception cref="RaftException">CannotOpen: the keys do not fit, or a newer version made it. Corruption: the start
-    /// is damaged.</exception>
+    /// <summary>Returns the cluster, the revision and the number of keys from the start of a backup, without reading or
+    /// verifying the rest.</summary>
+    /// <exception cref="RaftException">CannotOpen: the keys do not fit, or a newer version made it. Corruption: the
+    /// start is damaged.</exception>
     public static Task<(ulong Cluster, long Revision, long Keys)> ReadStartAsync(
         BackupSource source,
         LoomBackupKeys? keys,
@@ -122,7 +131,7 @@ internal static class BackupFile
         );
 
     /// <summary>Reads the first bytes of a file.</summary>
-    /// <returns>Whether the file begins as a backup does, and the id of its key if it is encrypted.</returns>
+    /// <returns>Whether the file starts like a backup, and the id of its key if it is encrypted.</returns>
     public static async Task<(bool IsBackup, string? KeyId)> IdentifyAsync(
         GuardedStorage storage,
         string name,
@@ -143,11 +152,14 @@ internal static class BackupFile
         }
     }
 
-    /// <summary>Whether the other files are worth a try. After a timeout, each of them would take as long.</summary>
+    /// <summary>
+    /// Returns whether an error concerns only one file, so that other files are still worth trying. A timeout does not,
+    /// because each further file would take as long.
+    /// </summary>
     public static bool IsOfOneFile(Exception exception) =>
         exception is IOException { InnerException: not TimeoutException } or UnauthorizedAccessException;
 
-    /// <summary>A new file for its owner only, without a buffer.</summary>
+    /// <summary>Creates a new, unbuffered file that only its owner may read and write.</summary>
     public static FileStream CreatePrivate(string path)
     {
         FileStreamOptions options = new()
@@ -165,7 +177,10 @@ internal static class BackupFile
         return new FileStream(path, options);
     }
 
-    /// <summary>Lists and retention believe the name. So a wrong one makes an old backup look like the newest.</summary>
+    /// <summary>
+    /// Throws if a scheduled backup's name does not match its content. Listings and retention trust the name, so a
+    /// wrong name could make an old backup look like the newest.
+    /// </summary>
     private static void RequireName(BackupSource source, LoomBackupReport found)
     {
         if (
@@ -201,7 +216,9 @@ internal static class BackupFile
     private static string? KeyIdOf(ReadOnlySpan<byte> head) =>
         head.StartsWith(SegmentCipher.Magic) ? SegmentCipher.KeyIdOf(head) : null;
 
-    /// <summary>Passes each chunk to <paramref name="take"/>, with the number of bytes read. Returns the archive's digest.</summary>
+    /// <summary>
+    /// Passes each chunk to <paramref name="take"/>, with the number of bytes read. Returns the archive's digest.
+    /// </summary>
     private static Task<byte[]> ReadChunksAsync(
         BackupSource source,
         LoomBackupKeys? keys,
@@ -247,7 +264,8 @@ internal static class BackupFile
                 return await read(new OpenArchive(decrypted, keyId, file)).ConfigureAwait(false);
             }
 
-            // With keys the caller expects a file that only a holder of a key can have made.
+            // A caller that passes keys expects a file that only a holder of a key can have made, so refuse a plain
+            // one.
             if (keys is not null)
             {
                 throw head.StartsWith(BackupArchive.MagicBytes)
@@ -261,8 +279,9 @@ internal static class BackupFile
         }
     }
 
-    /// <param name="Content">The archive, decrypted while it is read.</param>
-    /// <param name="KeyId">The key that decrypts it, or null if it is not encrypted.</param>
+    /// <summary>A backup file that is open for reading.</summary>
+    /// <param name="Content">The archive, which is decrypted while it is read.</param>
+    /// <param name="KeyId">The id of the key that decrypts it, or null if it is not encrypted.</param>
     /// <param name="File">The bytes as the storage has them.</param>
     private sealed record OpenArchive(Stream Content, string? KeyId, StorageDownload File);
 }

@@ -4,25 +4,28 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Backups as files in a directory. <see cref="GuardedStorage"/> calls it on the thread pool.</summary>
+/// <summary>
+/// The backup storage for a directory in the file system. Its methods may block, because <see cref="GuardedStorage"/>
+/// calls them on the thread pool.
+/// </summary>
 internal sealed class BackupFolder : LoomBackupStorage
 {
-    // Unflushed pages are bounded, so the member's log never waits behind a large flush on the same disk.
+    // Flush after this many bytes, so that the member's log never waits behind a large flush on the same disk.
     private const long FlushBytes = 8 << 20;
 
     public BackupFolder(string directory)
         : base(directory) => Timeout = System.Threading.Timeout.InfiniteTimeSpan;
 
-    /// <summary>Its names are whole paths.</summary>
+    /// <summary>A storage without a directory of its own, whose file names are whole paths.</summary>
     public static BackupFolder Anywhere { get; } = new("");
 
-    /// <summary>The directory may be missing. The first backup then makes it.</summary>
+    /// <summary>Whether the directory may be missing, in which case the first backup creates it.</summary>
     public bool IsMadeOnDemand { get; init; }
 
-    /// <summary>How much of the disk a backup leaves free; 0: it does not look.</summary>
+    /// <summary>The bytes that a backup must leave free on the disk. With 0, free space is not checked.</summary>
     public long ReserveBytes { get; init; }
 
-    /// <summary>For tests: stands in for the file system.</summary>
+    /// <summary>Returns the free bytes of the disk at a path. Tests replace it.</summary>
     public Func<string, long> FreeBytes { get; init; } = Posix.FreeBytes;
 
     public override async IAsyncEnumerable<LoomBackupStorageEntry> ListAsync(
@@ -85,7 +88,7 @@ internal sealed class BackupFolder : LoomBackupStorage
         bool isPart = name.EndsWith(TemporarySuffix, StringComparison.Ordinal);
         if (isPart && new FileInfo(path) is { LinkTarget: null, Exists: true })
         {
-            // A backup that still runs holds its lock, and then this throws.
+            // A backup that is still running holds the file's lock, and then this throws.
             new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
         }
 
@@ -109,12 +112,12 @@ internal sealed class BackupFolder : LoomBackupStorage
 
         RequireSpace(expectedBytes);
 
-        // It is always a new file. One that is there may be another user's, who could read what is written into it, or
-        // a link to somewhere else.
+        // Always create a new file. An existing one may belong to another user, who could read what is written into it,
+        // or it may be a link to somewhere else.
         await DeleteAsync(name, cancellationToken).ConfigureAwait(false);
 
-        // For its owner only: it holds every value, and hashes of passwords. Opened exclusively: two backups into one
-        // file would leave none.
+        // Only the owner may read the file, because it holds every value and the hashes of passwords. It is opened
+        // exclusively, because two backups into one file would ruin both.
         string path = PathOf(name);
         FileStream file = BackupFile.CreatePrivate(path);
         try
@@ -141,8 +144,9 @@ internal sealed class BackupFolder : LoomBackupStorage
     }
 
     /// <summary>
-    /// Null: the folder exists. A missing parent is the sign of a share that is not mounted. It may hold backups, and new
-    /// ones would lie on the local disk.
+    /// Returns the path of the parent if the folder is missing, or null if the folder exists. It throws if the parent
+    /// is missing too, which suggests a share that is not mounted. That share may hold backups, and new ones would end
+    /// up on the local disk.
     /// </summary>
     private string? ParentIfMissing()
     {

@@ -2,16 +2,24 @@ using Loom.Raft;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Finds the backups in a storage, for people.</summary>
+/// <summary>Lists and describes the backups in a storage, and finds the one that should be restored.</summary>
 internal static class BackupListing
 {
-    /// <summary>Half of what a restore adds to the revision by default.</summary>
+    /// <summary>
+    /// The gap in revisions that marks a cluster as restored from another. It is half of what a restore adds by
+    /// default.
+    /// </summary>
     private const long SuccessorGap = 500_000_000;
 
-    /// <summary>A restored cluster that has been silent for this long, while the old one wrote on, was only a trial.</summary>
+    /// <summary>
+    /// A restored cluster counts as only a trial if the old cluster still wrote a backup this long after its last one.
+    /// </summary>
     private static readonly TimeSpan SuccessorSilence = TimeSpan.FromDays(1);
 
-    /// <summary>Oldest first. The keys tell what an encrypted backup holds that has a name of its own.</summary>
+    /// <summary>
+    /// Returns all backups in a storage, oldest first. The keys are needed only to describe encrypted backups that lack
+    /// the name of a scheduled one.
+    /// </summary>
     public static async Task<List<LoomBackupFile>> OfAsync(
         GuardedStorage storage,
         LoomBackupKeys? keys,
@@ -32,8 +40,8 @@ internal static class BackupListing
     }
 
     /// <summary>
-    /// The backups whose cluster is known. It opens no file whose name tells that: another member may have written it for
-    /// its owner only.
+    /// Returns the backups whose cluster can be determined. It does not open a file whose name gives the cluster,
+    /// because another member may have made that file readable only for itself.
     /// </summary>
     public static async Task<List<LoomBackupFile>> IdentifiedAsync(
         GuardedStorage storage,
@@ -57,7 +65,9 @@ internal static class BackupListing
         return backups;
     }
 
-    /// <summary>The scheduled backups in the folder or prefix of this one, by their names.</summary>
+    /// <summary>
+    /// Returns the scheduled backups in the same folder or prefix as this backup. It reads only their names.
+    /// </summary>
     public static async Task<List<LoomBackupFile>> BesideAsync(BackupSource backup, CancellationToken cancellationToken)
     {
         GuardedStorage place = backup.Storage.IsFolder
@@ -74,10 +84,14 @@ internal static class BackupListing
     }
 
     /// <summary>
-    /// Of the cluster that wrote last, the backup with the highest revision. Its time alone does not tell: a clock can be
-    /// wrong, and a copy of an old file is new. But if a member has since taken a backup of a lower revision, the disks
-    /// have gone back, and that one continues the history.
+    /// Returns the backup that should be restored, or null if there is none. That is the backup with the highest
+    /// revision of the cluster that wrote last.
     /// </summary>
+    /// <remarks>
+    /// Time alone cannot decide, because a clock can be wrong, and a copy of an old file looks new. There is one
+    /// exception. If a member has since taken a backup with a lower revision, the disks were reset to older copies, and
+    /// that later backup continues the history.
+    /// </remarks>
     public static LoomBackupFile? Newest(IReadOnlyList<LoomBackupFile> files)
     {
         if (Highest(files, OfLatestCluster(files)) is not { } highest)
@@ -102,7 +116,10 @@ internal static class BackupListing
             ?? highest;
     }
 
-    /// <summary>Why the newest backup may be another one, in sentences without the last point. Null: there is no doubt.</summary>
+    /// <summary>
+    /// Returns a text that explains why another backup than <paramref name="newest"/> may be the right one, or null if
+    /// there is no doubt. The text lacks its final period.
+    /// </summary>
     public static string? Doubt(IReadOnlyList<LoomBackupFile> files, LoomBackupFile newest) =>
         Highest(files, newest) is { } highest && highest.Revision > newest.Revision
             ? $"{highest.Path} is older, and has a higher revision. So the members went back to older copies of their disks, or their date was wrong. In the second case, restore that file"
@@ -111,8 +128,9 @@ internal static class BackupListing
         : null;
 
     /// <summary>
-    /// Returns a backup of the cluster that wrote last, or of its successor. The members of a replaced cluster may come back
-    /// and write more backups (H4). A successor is known by its revision, which a restore has raised far above the old one.
+    /// Returns a backup of the cluster that wrote last, or of that cluster's successor. The members of a replaced
+    /// cluster may come back and write more backups (rule H4). A successor is recognized by its revision, which the
+    /// restore has raised far above the old one.
     /// </summary>
     private static LoomBackupFile? OfLatestCluster(IReadOnlyList<LoomBackupFile> files)
     {
@@ -134,7 +152,10 @@ internal static class BackupListing
     private static LoomBackupFile? Highest(IReadOnlyList<LoomBackupFile> files, LoomBackupFile? sibling) =>
         files.Where(file => file.ClusterId == sibling!.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time));
 
-    /// <summary>A file with the name of a scheduled backup is listed also when it is damaged: a test must find that.</summary>
+    /// <summary>
+    /// Describes one file, or returns null if it is not a backup. A file with the name of a scheduled backup is
+    /// described even if it is damaged, so that a test of the backups finds the damage.
+    /// </summary>
     private static async Task<LoomBackupFile?> DescribeAsync(
         GuardedStorage storage,
         LoomBackupStorageEntry file,
@@ -171,7 +192,7 @@ internal static class BackupListing
         catch (Exception exception)
             when (exception is FileNotFoundException || (IsForeign(storage, file) && BackupFile.IsOfOneFile(exception)))
         {
-            // Retention has deleted it a moment ago, or it is the file of another program.
+            // Retention has just deleted the file, or it belongs to another program.
             return null;
         }
     }
@@ -214,12 +235,15 @@ internal static class BackupListing
         }
         catch (RaftException)
         {
-            // The key is missing, or a test will say what is wrong.
+            // The key is missing or the start is damaged. List the file anyway, and a test will say what is wrong.
             return file;
         }
     }
 
-    /// <summary>Only such a file may be unreadable. Otherwise the list could lack the newest backup, without a word.</summary>
+    /// <summary>
+    /// Returns whether a file seems to belong to another program. Only such a file may be skipped when it is
+    /// unreadable, or the list could silently lack the newest backup.
+    /// </summary>
     private static bool IsForeign(GuardedStorage storage, LoomBackupStorageEntry file) =>
         storage.IsFolder && !file.Name.EndsWith(".backup", StringComparison.Ordinal);
 }

@@ -4,19 +4,19 @@ using System.Text.RegularExpressions;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The name of a scheduled backup: <c>loom-MEMBER-CLUSTER-TIME-kKEYS-rREVISION.backup</c>. It says whose file it is, so
-/// members can share a folder. A list reads it without the key of the file.
+/// The file name of a scheduled backup: <c>loom-MEMBER-CLUSTER-TIME-kKEYS-rREVISION.backup</c>. It names the file's
+/// member, so that members can share a folder. It also lets a listing describe the backup without its encryption key.
 /// </summary>
-/// <param name="Member">The name of the member.</param>
-/// <param name="Cluster">The id of its cluster.</param>
-/// <param name="Time">When the backup began. The name keeps whole seconds, in UTC.</param>
-/// <param name="Revision">The revision of the state.</param>
-/// <param name="Keys">Its live keys.</param>
+/// <param name="Member">The name of the member that took the backup.</param>
+/// <param name="Cluster">The id of the member's cluster.</param>
+/// <param name="Time">When the backup started. The name keeps whole seconds, in UTC.</param>
+/// <param name="Revision">The revision of the state in the backup.</param>
+/// <param name="Keys">The number of keys that exist in that state.</param>
 internal sealed partial record BackupName(string Member, ulong Cluster, DateTimeOffset Time, long Revision, long Keys)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
 
-    /// <summary>Null: no member writes exactly this name.</summary>
+    /// <summary>Parses a file name. Returns null unless a member would write exactly this name.</summary>
     public static BackupName? Parse(string name)
     {
         CultureInfo invariant = CultureInfo.InvariantCulture;

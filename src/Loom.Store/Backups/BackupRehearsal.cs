@@ -6,13 +6,15 @@ using Loom.Store.Snapshots;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// A test restore. It takes a backup through the steps of a restore, up to the finished key index and lease table. Only
-/// the records go nowhere after their check: so no decrypted byte reaches a disk, and the test needs no disk space.
+/// Tests a backup by restoring it without storing it. It runs the steps of a real restore, up to the finished key index
+/// and lease table, but discards each record after verifying it. So no decrypted byte reaches a disk, and the test
+/// needs no disk space.
 /// </summary>
 internal static class BackupRehearsal
 {
-    /// <exception cref="LoomException">Corruption: the backup gives no state, or another one than it names. CannotOpen:
-    /// the keys do not fit, or a newer version made it.</exception>
+    /// <summary>Runs the test restore, and returns the description of the backup.</summary>
+    /// <exception cref="LoomException">Corruption: the backup yields no state, or another one than its header
+    /// describes. CannotOpen: the keys do not fit, or a newer version made the backup.</exception>
     public static async Task<LoomBackupReport> RunAsync(
         BackupSource source,
         LoomBackupKeys? keys,

@@ -4,11 +4,11 @@ using Loom.Store.Snapshots;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// Saves one backup: writes NAME.part, tests it, and only then publishes it as NAME. A storage's word is not taken for
-/// anything that can be checked, because retention deletes older backups after a success.
+/// Saves one backup: it writes NAME.part, tests that file, and only then publishes it as NAME. It verifies every result
+/// of the storage that can be verified, because after a success retention deletes older backups.
 /// </summary>
 /// <param name="storage">Where the backup is saved.</param>
-/// <param name="name">Its final name.</param>
+/// <param name="name">The final name of the backup.</param>
 internal sealed class BackupSave(GuardedStorage storage, string name)
 {
     private readonly string part = name + LoomBackupStorage.TemporarySuffix;
@@ -16,22 +16,29 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
     // True once this save may have put a file under the final name, and no earlier file can be there.
     private bool removesNameOnFailure;
 
-    /// <summary>The newest of these keys encrypts the backup. Without keys it is not encrypted.</summary>
+    /// <summary>
+    /// The keys, of which the newest encrypts the backup. If it is null, the backup is not encrypted.
+    /// </summary>
     public LoomBackupKeys? Keys { get; init; }
 
     /// <summary>Whether a file of that name may be replaced.</summary>
     public bool Overwrite { get; init; }
 
-    /// <summary>Whether no other process uses this name, so that whatever a failed publish leaves there may be deleted.</summary>
+    /// <summary>
+    /// Whether no other process uses this name, so that whatever a failed publish leaves there may be deleted.
+    /// </summary>
     public bool IsNameUnique { get; init; }
 
     /// <summary>The approximate size of the backup, or 0 if that is unknown.</summary>
     public long ExpectedBytes { get; init; }
 
-    /// <summary>Writes the archive to the stream.</summary>
+    /// <summary>The function that writes the archive to the given stream.</summary>
     public required Func<Stream, Task> Fill { get; init; }
 
-    /// <summary>Reads the temporary file back, and throws if it is no good backup. It gets the hash of the archive that was sent.</summary>
+    /// <summary>
+    /// The function that reads the temporary file back, and throws if it is not a good backup. Its second argument is
+    /// the hash of the archive that was sent.
+    /// </summary>
     public required Func<BackupSource, string, Task<LoomBackupReport>> Test { get; init; }
 
     /// <summary>Saves the backup. After a failure or a cancellation, it removes what it has written.</summary>
@@ -76,7 +83,9 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
         }
     }
 
-    /// <returns>The hash of the archive, which is its last bytes.</returns>
+    /// <summary>
+    /// Writes the temporary file, and returns the hash of the archive, which is the archive's last bytes.
+    /// </summary>
     private async Task<string> WriteAsync(CancellationToken cancellationToken)
     {
         byte[] hash = new byte[BackupArchive.DigestBytes];
@@ -109,7 +118,8 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
         removesNameOnFailure = IsNameUnique;
         await storage.PublishAsync(part, name, Overwrite, cancellationToken).ConfigureAwait(false);
 
-        // What a faulty storage has left in place of a replaced backup may still be that backup, so it is never deleted.
+        // If this replaces an earlier backup, a faulty storage may still hold that one under the name. So never delete
+        // it then.
         removesNameOnFailure = !replaces;
         try
         {
@@ -147,7 +157,10 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
         }
     }
 
-    /// <summary>Retention and the check for an earlier cluster rely on the listing, so a backup that it lacks is no success.</summary>
+    /// <summary>
+    /// Throws unless the storage lists the published backup with the right size. Retention and the check for an earlier
+    /// cluster rely on the listing.
+    /// </summary>
     private async Task RequireListedAsync(LoomBackupReport tested, CancellationToken cancellationToken)
     {
         List<LoomBackupStorageEntry> entries = await storage.ListAsync(cancellationToken).ConfigureAwait(false);

@@ -4,11 +4,12 @@ using Loom.Store.Snapshots;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// Reads an encrypted backup, and holds one segment in memory. It gives out no byte of a segment before the segment has
-/// passed its check. It ends only behind the segment that was written as the last.
+/// Decrypts a backup while it is read, with one segment in memory. It returns no byte of a segment before the segment
+/// is authenticated. It reports the end of the stream only after the segment that was written as the last, so a
+/// truncated file is an error.
 /// </summary>
-/// <param name="source">Stands behind the head. It stays the caller's.</param>
-/// <param name="cipher">Of that head. It is disposed of with this stream.</param>
+/// <param name="source">The file, positioned after its head. The caller still owns it.</param>
+/// <param name="cipher">The cipher for that head. It is disposed of with this stream.</param>
 internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : AsyncForwardStream
 {
     // One byte more than a segment: that byte shows whether another segment follows.
@@ -21,7 +22,8 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : As
 
     public override bool CanRead => true;
 
-    /// <exception cref="RaftException">Corruption: the file was changed or cut.</exception>
+    /// <summary>Reads decrypted bytes into the buffer.</summary>
+    /// <exception cref="RaftException">Corruption: the file was changed or truncated.</exception>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (unread.IsEmpty && !hasEnded)
@@ -71,7 +73,10 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : As
         ahead = 1;
     }
 
-    /// <summary>A segment that passes with the other mark is intact. Then the end of the file is in the wrong place.</summary>
+    /// <summary>
+    /// Returns the error for a segment that has failed its authentication. If the segment passes with the opposite
+    /// "last" flag, it is intact, and the file ends in the wrong place.
+    /// </summary>
     private RaftException Damage(ReadOnlySpan<byte> whole, bool isLast) =>
         cipher.TryDecrypt(whole, !isLast, text)
             ? BackupArchive.Damaged(offset + whole.Length, isLast ? "it ends too early" : "something follows its end")

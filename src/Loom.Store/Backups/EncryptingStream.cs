@@ -1,8 +1,8 @@
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// Encrypts what is written to it, and holds one segment in memory. The target gets ciphertext only, and stays the
-/// caller's. Without <see cref="CompleteAsync"/> the target holds a file that ends too early.
+/// Encrypts a backup while it is written, with one segment in memory. The target gets only ciphertext, and the caller
+/// still owns it. Call <see cref="CompleteAsync"/> at the end, or the file will count as truncated.
 /// </summary>
 internal sealed class EncryptingStream : AsyncForwardStream
 {
@@ -12,9 +12,11 @@ internal sealed class EncryptingStream : AsyncForwardStream
     private ReadOnlyMemory<byte> unsentHead;
     private int filled;
 
-    /// <param name="target">Gets the head and the segments.</param>
-    /// <param name="key">The key that the head names.</param>
-    /// <param name="head">From <see cref="SegmentCipher.NewHead"/>. A head must never be used twice.</param>
+    /// <summary>Creates a stream that encrypts one file.</summary>
+    /// <param name="target">Receives the head and the encrypted segments.</param>
+    /// <param name="key">The key whose id is in the head.</param>
+    /// <param name="head">A head from <see cref="SegmentCipher.NewHead"/>. It must never be used twice, because it
+    /// holds the salt and the nonce prefix.</param>
     public EncryptingStream(Stream target, ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
     {
         this.target = target;
@@ -37,7 +39,7 @@ internal sealed class EncryptingStream : AsyncForwardStream
     {
         while (!buffer.IsEmpty)
         {
-            // A full segment waits for the next byte: only that shows that it is not the last.
+            // A full segment is sent only when the next byte arrives, because only that shows that it is not the last.
             if (Room == 0)
             {
                 await SendAsync(isLast: false, cancellationToken).ConfigureAwait(false);

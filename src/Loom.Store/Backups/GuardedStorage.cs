@@ -47,6 +47,7 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
             cancellationToken
         );
 
+    /// <summary>Returns the length of a file in bytes.</summary>
     /// <exception cref="FileNotFoundException">The file does not exist.</exception>
     public Task<long> GetSizeAsync(string name, CancellationToken cancellationToken) =>
         CallAsync($"look at {name}", token => storage.GetSizeAsync(name, token), cancellationToken);
@@ -64,6 +65,7 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
         }
     }
 
+    /// <summary>Throws if a backup cannot be saved under this name.</summary>
     /// <exception cref="LoomException">TargetExists: the name is taken, and may not be replaced.</exception>
     public async Task RequireFreeAsync(string name, bool overwrite, CancellationToken cancellationToken)
     {
@@ -102,7 +104,9 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
         }
     }
 
-    /// <summary>Stores what <paramref name="fill"/> writes to its stream. An exception of that function is passed on as it is.</summary>
+    /// <summary>
+    /// Stores what <paramref name="fill"/> writes to its stream. An exception of that function is passed on as it is.
+    /// </summary>
     public Task WriteAsync(
         string name,
         long expectedBytes,
@@ -110,7 +114,10 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
         CancellationToken cancellationToken
     ) => StorageUpload.RunAsync(storage, name, expectedBytes, fill, cancellationToken);
 
-    /// <summary>Returns normally if the file was published, even if that happened just after a cancellation.</summary>
+    /// <summary>
+    /// Gives a temporary file its final name. It returns normally if the file was published, even if that happened just
+    /// after a cancellation.
+    /// </summary>
     public async Task PublishAsync(
         string temporaryName,
         string name,
@@ -143,7 +150,8 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
         return call.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Deletes what a save has left, also after a cancellation. It never throws, which would hide the outcome of the save.</summary>
+    /// <summary>Deletes a file that a save has left, even after a cancellation. It never throws, because that would
+    /// hide the outcome of the save.</summary>
     /// <returns>Whether the storage has confirmed the deletion.</returns>
     public async Task<bool> TryCleanUpAsync(string name)
     {

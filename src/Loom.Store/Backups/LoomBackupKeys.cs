@@ -8,8 +8,9 @@ using Loom.Store.Backups;
 namespace Loom.Administration;
 
 /// <summary>
-/// The encryption keys for backups, read from a key file. The last key of the file encrypts, and every key decrypts. Keep a copy of the
-/// file away from the members and the backups: without its key, an encrypted backup cannot be restored.
+/// The encryption keys for backups, read from a key file. The last key of the file encrypts, and every key decrypts.
+/// Keep a copy of the file away from the members and the backups: without its key, an encrypted backup cannot be
+/// restored.
 /// </summary>
 public sealed class LoomBackupKeys
 {
@@ -33,16 +34,17 @@ public sealed class LoomBackupKeys
     /// </summary>
     public IReadOnlyList<string> Ids => [.. keys.Select(key => key.Id)];
 
-    /// <summary>The file that the keys were read from.</summary>
+    /// <summary>The path of the file from which the keys were read.</summary>
     internal string Source { get; }
 
-    /// <summary>The key that encrypts.</summary>
+    /// <summary>The last key of the file, which encrypts new backups.</summary>
     internal (string Id, byte[] Key) Newest => keys[^1];
 
     /// <summary>Reads the keys from a key file that <see cref="Create"/> or <c>loom backup key</c> has made.</summary>
     /// <param name="path">The path of the key file.</param>
     /// <returns>The keys as the file has them now. They do not change if the file is rotated later.</returns>
-    /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> if it is not a key file. The message quotes nothing from the file.</exception>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> if it is not a key file. The message
+    /// quotes nothing from the file.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static LoomBackupKeys Load(string path)
     {
@@ -50,10 +52,13 @@ public sealed class LoomBackupKeys
         return Read(path, file);
     }
 
-    /// <summary>Creates a key file with one random 256-bit key, and flushes it to the disk. Only the file's owner may read it.</summary>
+    /// <summary>
+    /// Creates a key file with one random 256-bit key, and flushes it to the disk. Only the file's owner may read it.
+    /// </summary>
     /// <param name="path">The path of the key file.</param>
     /// <returns>The keys of the new file.</returns>
-    /// <exception cref="LoomException"><see cref="LoomErrorCode.TargetExists"/> if the file exists. It is never replaced.</exception>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.TargetExists"/> if the file exists. It is never
+    /// replaced.</exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static LoomBackupKeys Create(string path)
     {
@@ -68,16 +73,17 @@ public sealed class LoomBackupKeys
     }
 
     /// <summary>
-    /// Appends a new key to a key file. The new key encrypts from now on, and the older keys stay so that older backups can
-    /// still be read. A member uses the new key for its next backup, without a restart.
+    /// Appends a new key to a key file. The new key encrypts from now on, and the older keys stay so that older backups
+    /// can still be read. A member uses the new key for its next backup, without a restart.
     /// </summary>
     /// <param name="path">The path of the key file.</param>
     /// <returns>All keys of the file, including the new one.</returns>
-    /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> if it is not a key file, or would exceed 64 KiB. The file is unchanged.</exception>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> if it is not a key file, or would exceed
+    /// 64 KiB. The file is unchanged.</exception>
     /// <exception cref="IOException">The file cannot be read or written.</exception>
     public static LoomBackupKeys Rotate(string path)
     {
-        // Appended in place: the file keeps its owner and mode, and no crash can take an older key away.
+        // Append in place, so that the file keeps its owner and mode, and no crash can lose an older key.
         using (FileStream file = new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Read, bufferSize: 0))
         {
             _ = Read(path, file);
@@ -93,7 +99,7 @@ public sealed class LoomBackupKeys
         return Load(path);
     }
 
-    /// <summary>The key with this id; null: the file has none.</summary>
+    /// <summary>Returns the key with this id, or null if the file has no such key.</summary>
     internal byte[]? Find(string id) => keys.Find(key => key.Id == id).Key;
 
     private static LoomBackupKeys Read(string path, Stream file)

@@ -7,8 +7,8 @@ using Loom.Store.Snapshots;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The cipher of one encrypted backup. Behind a preamble of ours it is the STREAM construction, laid out as Tink's
-/// AES256_GCM_HKDF_1MB, with the preamble as associated data (docs/contribute/data-files.md).
+/// Encrypts or decrypts the segments of one backup. After our own preamble, the format is the STREAM construction, laid
+/// out as Tink's AES256_GCM_HKDF_1MB, with the preamble as associated data (docs/contribute/data-files.md).
 /// <code>
 ///  0 u32 magic "LMBE" | 4 u16 format = 1 | 6 u16 zero | 8 key id, 8 bytes | 16 u32 CRC-32C of bytes 0 to 15
 /// 20 u8 = 40 | 21 salt, 32 bytes | 53 nonce prefix, 7 bytes
@@ -34,8 +34,9 @@ internal sealed class SegmentCipher : IDisposable
     private readonly byte[] nonce = new byte[12];
     private uint number;
 
-    /// <param name="key">A key of a key file. Each backup derives a key of its own from it.</param>
-    /// <param name="head">The first <see cref="HeadBytes"/> of the file.</param>
+    /// <summary>Derives the cipher for one file.</summary>
+    /// <param name="key">A key from a key file. Each backup derives its own key from it.</param>
+    /// <param name="head">The first <see cref="HeadBytes"/> bytes of the file.</param>
     public SegmentCipher(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
     {
         Span<byte> derived = stackalloc byte[KeyBytes];
@@ -48,10 +49,13 @@ internal sealed class SegmentCipher : IDisposable
 
     public static ReadOnlySpan<byte> Magic => "LMBE"u8;
 
-    /// <summary>Bytes of the next segment with its tag, if it is full. The first one shares them with the header.</summary>
+    /// <summary>
+    /// The size of the next segment with its tag, if the segment is full. The first segment is shorter, because the
+    /// scheme's header counts as part of it.
+    /// </summary>
     public int NextBytes => number == 0 ? SegmentBytes - SchemeHeaderBytes : SegmentBytes;
 
-    /// <summary>The head of a new file, with a random salt and nonce prefix.</summary>
+    /// <summary>Returns the head for a new file, with a random salt and nonce prefix.</summary>
     public static byte[] NewHead(string keyId)
     {
         byte[] head = new byte[HeadBytes];
@@ -64,8 +68,12 @@ internal sealed class SegmentCipher : IDisposable
         return head;
     }
 
-    /// <summary>Which key a file names. The checksum tells a damaged id from the id of another key.</summary>
-    /// <exception cref="RaftException">Corruption: the head is damaged. CannotOpen: of a newer version.</exception>
+    /// <summary>
+    /// Returns the id of the key that a file's head names. It verifies the head's checksum, so that a damaged id is not
+    /// mistaken for the id of another key.
+    /// </summary>
+    /// <exception cref="RaftException">Corruption: the head is damaged. CannotOpen: a newer version made the
+    /// file.</exception>
     public static string KeyIdOf(ReadOnlySpan<byte> head)
     {
         if (head.Length < HeadBytes)
@@ -100,7 +108,10 @@ internal sealed class SegmentCipher : IDisposable
         number = checked(number + 1);
     }
 
-    /// <summary>Decrypts the next segment. False: it is not that segment, and <paramref name="text"/> holds nothing.</summary>
+    /// <summary>
+    /// Decrypts the next segment into <paramref name="text"/>. Returns false if the bytes are not the authentic next
+    /// segment, and the text then holds nothing.
+    /// </summary>
     public bool TryDecrypt(ReadOnlySpan<byte> segment, bool isLast, Span<byte> text)
     {
         try

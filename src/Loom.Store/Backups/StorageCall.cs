@@ -4,9 +4,9 @@ using Loom.Platform;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// One call into a <see cref="LoomBackupStorage"/>, which an application may have written. The call may block, throw any
-/// exception, ignore its token or never return. So it starts on the thread pool, has a token of its own, and is abandoned
-/// after a timeout or a cancellation. Its failures reach the caller as I/O errors.
+/// One call into a <see cref="LoomBackupStorage"/>, which an application may have written. The call may block, throw
+/// any exception, ignore its token or never return. So it starts on the thread pool, has a token of its own, and is
+/// abandoned after a timeout or a cancellation. Its failures reach the caller as I/O errors.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "An abandoned call still uses the token, which has no timer.")]
 internal sealed class StorageCall
@@ -36,7 +36,9 @@ internal sealed class StorageCall
     /// <summary>Waits for the end of the call.</summary>
     public Task WaitAsync(CancellationToken cancellationToken) => WaitForAsync(Completion, cancellationToken);
 
-    /// <summary>Waits for a task that only the storage can complete, and abandons the call if that takes too long.</summary>
+    /// <summary>
+    /// Waits for a task that only the storage can complete, and abandons the call if that takes too long.
+    /// </summary>
     /// <exception cref="IOException">The call failed, or made no progress within the timeout.</exception>
     public async Task WaitForAsync(Task progress, CancellationToken cancellationToken)
     {
@@ -67,7 +69,7 @@ internal sealed class StorageCall
         }
     }
 
-    /// <summary>Cancels the call and gives it a moment to stop, so that it does not write behind the cleanup.</summary>
+    /// <summary>Cancels the call and gives it a moment to stop, so that it does not write after the cleanup.</summary>
     public async Task StopAsync()
     {
         Abandon();

@@ -16,7 +16,9 @@ internal sealed class StorageDownload(Stream source, string name, TimeSpan timeo
     /// <summary>How many bytes have arrived. At the end of the stream, this is the length of the file.</summary>
     public long ReceivedBytes { get; private set; }
 
-    /// <summary>Returns the next bytes without consuming them. The first call returns a full buffer, or the whole file.</summary>
+    /// <summary>
+    /// Returns the next bytes without consuming them. The first call returns a full buffer, or the whole file.
+    /// </summary>
     public async ValueTask<ReadOnlyMemory<byte>> PeekAsync(CancellationToken cancellationToken)
     {
         if (unread.IsEmpty && !hasEnded)
@@ -41,7 +43,9 @@ internal sealed class StorageDownload(Stream source, string name, TimeSpan timeo
         return count;
     }
 
-    /// <summary>A stream that fails or hangs while it closes does not change what was read from it.</summary>
+    /// <summary>
+    /// Closes the storage's stream. It ignores a failure or a hang, because neither changes what was read.
+    /// </summary>
     public override async ValueTask DisposeAsync()
     {
         StorageCall call = new($"close {name}", StorageCall.CleanupTimeout, _ => source.DisposeAsync().AsTask());

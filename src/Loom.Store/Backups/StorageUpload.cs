@@ -3,9 +3,9 @@ using System.IO.Pipelines;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The stream into which Loom writes a backup while the storage reads it from the other end of a pipe. The pipe keeps the
-/// two apart: the storage never touches the state of the member, and cannot swallow an error of the source. The timeout
-/// counts only while Loom waits for the storage.
+/// The stream into which Loom writes a backup while the storage reads it from the other end of a pipe. The pipe keeps
+/// the two apart: the storage never touches the state of the member, and cannot swallow an error of the source. The
+/// timeout counts only while Loom waits for the storage.
 /// </summary>
 internal sealed class StorageUpload(PipeWriter writer, StorageCall call, string name) : AsyncForwardStream
 {
@@ -18,7 +18,9 @@ internal sealed class StorageUpload(PipeWriter writer, StorageCall call, string 
 
     public override bool CanWrite => true;
 
-    /// <summary>Returns when the storage has confirmed the file.</summary>
+    /// <summary>
+    /// Uploads what <paramref name="fill"/> writes, and returns when the storage has confirmed the file.
+    /// </summary>
     public static async Task RunAsync(
         LoomBackupStorage storage,
         string name,
@@ -76,7 +78,9 @@ internal sealed class StorageUpload(PipeWriter writer, StorageCall call, string 
         }
     }
 
-    /// <summary>The storage's end of the pipe. It allows blocking reads too, because some SDKs know no others.</summary>
+    /// <summary>
+    /// The storage's end of the pipe. It allows blocking reads too, because some SDKs know no others.
+    /// </summary>
     private sealed class Content(Stream pipe) : AsyncForwardStream
     {
         private readonly TaskCompletionSource firstRead = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Diagnostics;
 
 /// <summary>
-/// Tells of one port's certificates before they expire: as a gauge, as warnings for the status, and in the log once a
-/// day. Open connections outlive a certificate, so nothing else shows its end before a restart.
+/// Warns before the certificates of one port expire: with a gauge, in the status, and in the log once a day. Open
+/// connections keep working after a certificate has expired, so nothing else would reveal the expiry before a restart.
 /// </summary>
 internal sealed class CertificateMonitor : IDisposable
 {
@@ -25,9 +25,11 @@ internal sealed class CertificateMonitor : IDisposable
     private volatile string[] warnings = [];
     private DateTimeOffset logged;
 
-    /// <param name="port">"peer" or "client". It names the gauge.</param>
-    /// <param name="inUse">The port's certificates. It may read files, so a scrape or a status never calls it.</param>
-    /// <param name="meter">With the member's tags.</param>
+    /// <summary>Checks the certificates now, and then every five seconds.</summary>
+    /// <param name="port">"peer" or "client", which becomes part of the names of the gauges.</param>
+    /// <param name="inUse">Returns the port's certificates. It may read files, so it is never called for a scrape of
+    /// the metrics or for a status.</param>
+    /// <param name="meter">The meter for the gauges, with the member's tags.</param>
     /// <param name="log">Gets the warnings.</param>
     /// <param name="time">The clock.</param>
     public CertificateMonitor(
@@ -55,10 +57,10 @@ internal sealed class CertificateMonitor : IDisposable
         timer = time.CreateTimer(_ => Tick(), null, Interval, Interval);
     }
 
-    /// <summary>One for each certificate that has expired, or expires soon.</summary>
+    /// <summary>A warning for each certificate that has expired, or will expire soon.</summary>
     public IReadOnlyList<string> Warnings => warnings;
 
-    /// <summary>The warning of a certificate that has expired. Null: none has.</summary>
+    /// <summary>The warning for a certificate that has expired, or null if none has.</summary>
     public string? Expired =>
         time.GetUtcNow() is var now && certificates.FirstOrDefault(one => one.NotAfter < now) is { } ended
             ? Warning(ended, now)
@@ -79,7 +81,10 @@ internal sealed class CertificateMonitor : IDisposable
             : $"The {certificate.Use}{file} expires at {end}. Renew it; no restart is needed.";
     }
 
-    /// <summary>Of several intermediates, the one that ends first.</summary>
+    /// <summary>
+    /// Returns one measurement for each use of a certificate. Of several intermediates, it takes the one that expires
+    /// first.
+    /// </summary>
     private IEnumerable<Measurement<long>> Measure(Func<CertificateReport, DateTimeOffset> moment) =>
         certificates
             .OrderBy(certificate => certificate.NotAfter)
@@ -91,7 +96,7 @@ internal sealed class CertificateMonitor : IDisposable
 
     private void Tick()
     {
-        // A file system that hangs keeps one thread, and no more.
+        // Skip this tick if the last one still runs, so that a hanging file system blocks only one thread.
         if (!gate.TryEnter())
         {
             return;

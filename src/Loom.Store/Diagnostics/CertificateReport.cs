@@ -3,15 +3,15 @@ using Loom.Platform.Tls;
 
 namespace Loom.Store.Diagnostics;
 
-/// <summary>A certificate that a port shows or trusts, or why its files cannot be used.</summary>
+/// <summary>Describes a certificate that a port presents or trusts, or says why its files cannot be used.</summary>
 internal sealed record CertificateReport
 {
     private static readonly TimeSpan Notice = TimeSpan.FromDays(30);
 
-    /// <summary>Such as "peer certificate" or "client CA".</summary>
+    /// <summary>What the certificate is used for, such as "peer certificate" or "client CA".</summary>
     public string Use { get; set; } = "";
 
-    /// <summary>Empty: it comes from no file that Loom knows.</summary>
+    /// <summary>The path of the certificate's file, or empty if Loom knows of no file.</summary>
     public string File { get; set; } = "";
 
     public string Subject { get; set; } = "";
@@ -20,18 +20,21 @@ internal sealed record CertificateReport
 
     public DateTimeOffset NotAfter { get; set; }
 
-    /// <summary>Why the files cannot be used. The subject and the times are empty then.</summary>
+    /// <summary>
+    /// Why the files cannot be used, or null if they can. With a problem, the subject and the times are empty.
+    /// </summary>
     public string? Problem { get; set; }
 
     /// <summary>
-    /// Less than 30 days are left, and less than a quarter of its life. A certificate that lives a day is renewed by a
-    /// program, usually after two thirds of its life.
+    /// Returns whether the certificate should be renewed, because less than 30 days and less than a quarter of its
+    /// lifetime are left. The quarter avoids warnings about short-lived certificates, which a program usually renews
+    /// after two thirds of their lifetime.
     /// </summary>
     public bool IsDue(DateTimeOffset now) => NotAfter - now < Notice && NotAfter - now < (NotAfter - NotBefore) / 4;
 
-    /// <summary>What a port shows and trusts now.</summary>
+    /// <summary>Returns the certificates that a port presents and trusts now.</summary>
     /// <param name="port">"peer" or "client".</param>
-    /// <param name="files">The port's.</param>
+    /// <param name="files">The port's loaded TLS files.</param>
     public static IReadOnlyList<CertificateReport> InUse(string port, TlsFiles files) =>
         Of(port, files.Options, files.Current);
 
@@ -45,9 +48,11 @@ internal sealed record CertificateReport
             NotAfter = certificate.NotAfter.ToUniversalTime(),
         };
 
-    /// <summary>Reads the files as a start would: the certificate, its intermediates, and the CA.</summary>
+    /// <summary>
+    /// Reads a port's TLS files as a start would, and returns the certificate, its intermediates and the CA.
+    /// </summary>
     /// <param name="port">"peer" or "client".</param>
-    /// <param name="tls">Null: the port speaks cleartext.</param>
+    /// <param name="tls">The port's TLS options, or null if it uses cleartext.</param>
     public static IReadOnlyList<CertificateReport> Read(string port, TlsOptions? tls)
     {
         if (tls is null)
@@ -92,7 +97,10 @@ internal sealed record CertificateReport
         return found;
     }
 
-    /// <summary>A file may keep old CAs that nothing needs. So only one counts: the issuer, else the one that lasts.</summary>
+    /// <summary>
+    /// Returns the one CA to report: the certificate's issuer, or else the CA that expires last. The others are
+    /// ignored, because a file may keep old CAs that nothing needs.
+    /// </summary>
     private static X509Certificate2 AuthorityOf(X509Certificate2 issued, X509Certificate2Collection authorities) =>
         authorities
             .OrderByDescending(one => one.Subject == issued.Issuer)

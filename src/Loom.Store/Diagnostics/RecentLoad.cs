@@ -1,19 +1,24 @@
 namespace Loom.Store.Diagnostics;
 
-/// <summary>What one member has counted in a span of time. Members exchange it as JSON: fields are only added.</summary>
-/// <param name="Seconds">The span; 0: nothing is known.</param>
-/// <param name="LocalReads">Linearizable reads by a read lease.</param>
-/// <param name="LeaderReads">Linearizable reads through the leader.</param>
-/// <param name="Writes">New revisions, whichever member took their writes.</param>
+/// <summary>
+/// The reads and writes that one member has counted in a span of time. Members exchange it as JSON, so fields may only
+/// be added.
+/// </summary>
+/// <param name="Seconds">The length of the span, or 0 if nothing is known.</param>
+/// <param name="LocalReads">The linearizable reads that a read lease has served.</param>
+/// <param name="LeaderReads">The linearizable reads that went through the leader.</param>
+/// <param name="Writes">The number of new revisions, whichever member received their writes.</param>
 internal readonly record struct LoadReport(double Seconds, long LocalReads, long LeaderReads, long Writes);
 
 /// <summary>
-/// The reads and writes of the last minute, for <c>loom status</c> and <c>loom doctor</c>. They ask only once, and the
-/// totals since the start would hide what has changed.
+/// Tracks the reads and writes of the last minute, for <c>loom status</c> and <c>loom doctor</c>. These commands ask
+/// only once, so they cannot compute a rate themselves, and the totals since the start would hide recent changes.
 /// </summary>
 internal sealed class RecentLoad : IDisposable
 {
-    /// <summary>With the interval: the oldest one is 50 to 60 seconds old.</summary>
+    /// <summary>
+    /// The number of samples that are kept. With one every ten seconds, the oldest is 50 to 60 seconds old.
+    /// </summary>
     private const int Samples = 6;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);

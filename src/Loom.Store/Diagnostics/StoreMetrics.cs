@@ -5,8 +5,9 @@ using Loom.Store.Subscriptions;
 namespace Loom.Store.Diagnostics;
 
 /// <summary>
-/// The meter <c>Loom.Store</c> of one store, tagged with its member's name, and the activity source of that name.
-/// Writes are measured from the proposal until they are applied here. Linearizable reads are only counted.
+/// Publishes the metrics of one store, in the meter <c>Loom.Store</c> with its member's name as a tag. The activity
+/// source has the same name. Writes are timed from their proposal until they are applied here. Linearizable reads are
+/// only counted.
 /// </summary>
 internal sealed class StoreMetrics : IDisposable
 {
@@ -16,8 +17,10 @@ internal sealed class StoreMetrics : IDisposable
     private readonly Histogram<double> write;
     private readonly Counter<long> failed;
 
+    /// <summary>Creates the meter and its instruments.</summary>
     /// <param name="member">The member's name.</param>
-    /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
+    /// <param name="directory">The member's data directory, which distinguishes two stores with the same name in one
+    /// process.</param>
     public StoreMetrics(string member, string directory)
     {
         meter = MeterOf(member, directory);
@@ -42,10 +45,12 @@ internal sealed class StoreMetrics : IDisposable
         );
     }
 
-    /// <summary>For each meter of a member's store: the tags tell it from other stores in the process.</summary>
+    /// <summary>
+    /// Creates a meter for a member's store, with the tags that distinguish it from other stores in the process.
+    /// </summary>
     public static MemberMeter MeterOf(string member, string directory) => new(MeterName, member, directory);
 
-    /// <summary>The same writes, for the dashboard.</summary>
+    /// <summary>A histogram of the same write durations as the metric has, for the dashboard.</summary>
     public WriteTimes Times { get; } = new();
 
     public ReadCounter Reads { get; } = new();
@@ -67,7 +72,7 @@ internal sealed class StoreMetrics : IDisposable
         Times.AddFailure();
     }
 
-    /// <summary>Adds what is read from the status.</summary>
+    /// <summary>Adds the instruments whose values are read from the replica's status.</summary>
     public void Observe(Func<LoomStatus> status)
     {
         meter.Gauge("loom.store.revision", () => status().Revision.Number, "Current revision of this replica.");
@@ -137,7 +142,10 @@ internal sealed class StoreMetrics : IDisposable
         );
     }
 
-    /// <summary>Adds the lag of each subscription. Every replica has it, so it is there when no process runs the subscription.</summary>
+    /// <summary>
+    /// Adds the lag of each subscription. Every replica publishes it, so it is reported even when no process runs the
+    /// subscription.
+    /// </summary>
     public void ObserveSubscriptions(Func<IReadOnlyList<SubscriptionReport>> subscriptions) =>
         meter.Gauges(
             "loom.store.subscription_lag",

@@ -1,17 +1,19 @@
 namespace Loom.Store.Diagnostics;
 
-/// <summary>What one member's writes were in one step of a chart.</summary>
-/// <param name="Rate">Writes a second.</param>
-/// <param name="P99Microseconds">The highest 99th percentile of any sample in the step; 0: there was no write.</param>
+/// <summary>The rate and the latency of one member's writes in one step of a chart.</summary>
+/// <param name="Rate">The writes per second.</param>
+/// <param name="P99Microseconds">The highest 99th percentile of any sample in the step, or 0 if there was no
+/// write.</param>
 internal readonly record struct WriteStep(double Rate, long P99Microseconds);
 
 /// <summary>
-/// The writes that this member took in the last day, for the dashboard's charts. It keeps one sample of 24 bytes for
-/// each ten seconds, in memory only. Times are ages by the monotonic clock, so the clocks of members need not agree.
+/// Keeps the rate and the latency of this member's writes for the last day, for the dashboard's charts. It holds one
+/// sample of 24 bytes for each ten seconds, in memory only. Times are ages by the monotonic clock, so the clocks of
+/// members need not agree.
 /// </summary>
 internal sealed class WriteHistory : IDisposable
 {
-    /// <summary>The number of steps in a chart. An hour has one sample for each.</summary>
+    /// <summary>The number of steps in a chart. In a chart of one hour, each step has one sample.</summary>
     public const int Steps = 360;
 
     public static readonly TimeSpan Kept = TimeSpan.FromDays(1);
@@ -29,7 +31,8 @@ internal sealed class WriteHistory : IDisposable
     // The counts of the buckets when the newest sample ended.
     private Dictionary<long, long> counted = [];
 
-    // When the oldest sample began. Each other one began where the one before it ended.
+    // When the oldest sample started, in seconds since the member was opened. Each other sample starts where the
+    // previous one ends.
     private double oldest;
 
     public WriteHistory(WriteTimes times, TimeProvider time)
@@ -39,7 +42,10 @@ internal sealed class WriteHistory : IDisposable
         timer = time.CreateTimer(_ => Keep(), null, Interval, Interval);
     }
 
-    /// <summary>The steps of this span, the newest first. Those before the member's start are left out.</summary>
+    /// <summary>
+    /// Returns the steps of a chart of the latest <paramref name="span"/>, newest first. Steps before the member's
+    /// start are left out.
+    /// </summary>
     public List<WriteStep> Read(TimeSpan span)
     {
         double width = span.TotalSeconds / Steps;
@@ -92,7 +98,7 @@ internal sealed class WriteHistory : IDisposable
         }
     }
 
-    /// <summary>The sample that began with the end of the newest one, and ends now.</summary>
+    /// <summary>Returns a sample of the writes from the end of the newest stored sample until now.</summary>
     private Sample Since(List<(long Microseconds, long Count)> buckets)
     {
         long Added((long Microseconds, long Count) bucket) =>
@@ -104,8 +110,9 @@ internal sealed class WriteHistory : IDisposable
         return new Sample(time.GetElapsedTime(opened).TotalSeconds, writes, p99);
     }
 
-    /// <param name="End">Seconds since the member was opened.</param>
-    /// <param name="Writes">How many ended in it.</param>
-    /// <param name="P99Microseconds">Of those writes.</param>
+    /// <summary>The writes of one interval.</summary>
+    /// <param name="End">The end of the interval, in seconds since the member was opened.</param>
+    /// <param name="Writes">The number of writes that ended in the interval.</param>
+    /// <param name="P99Microseconds">The 99th percentile of their durations.</param>
     private readonly record struct Sample(double End, long Writes, long P99Microseconds);
 }

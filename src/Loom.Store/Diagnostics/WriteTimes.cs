@@ -1,8 +1,8 @@
 namespace Loom.Store.Diagnostics;
 
 /// <summary>
-/// Counts this member's writes by how long they took, for the dashboard. The counts only grow, so any number of members can
-/// ask, and each takes its own differences.
+/// A histogram of the durations of this member's writes, for the dashboard. The counts only grow, so any number of
+/// members can ask, and each computes its own differences.
 /// </summary>
 internal sealed class WriteTimes
 {
@@ -10,13 +10,13 @@ internal sealed class WriteTimes
     private const int StepsOfDoubling = 4;
     private const int Buckets = 27 * StepsOfDoubling;
 
-    // From here on, no two buckets have the same whole number as their bound.
+    // Shorter times count as this, because below it several buckets would have the same whole number as their bound.
     private const int LeastMicroseconds = 8;
 
     private readonly long[] counts = new long[Buckets];
     private long failed;
 
-    /// <summary>Writes that were not applied, or whose outcome is unknown.</summary>
+    /// <summary>The number of writes that were not applied, or whose outcome is unknown.</summary>
     public long Failed => Volatile.Read(ref failed);
 
     public void Add(TimeSpan time)
@@ -28,7 +28,7 @@ internal sealed class WriteTimes
 
     public void AddFailure() => Interlocked.Increment(ref failed);
 
-    /// <summary>The buckets that are not empty, each with its upper bound.</summary>
+    /// <summary>Returns the upper bound and the count of each bucket that is not empty.</summary>
     public List<(long Microseconds, long Count)> Read()
     {
         List<(long, long)> read = [];

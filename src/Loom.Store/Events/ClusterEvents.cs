@@ -4,8 +4,9 @@ using Loom.Raft;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// Asks the other members for their events, and responds to their requests. The request is a time, and the response a row of slots:
-/// 512,000 bytes at most. A later version may add bytes behind the time.
+/// Gathers the events of all members, and responds to the other members' requests for this member's events. A request
+/// holds a time, and a later version may add bytes after it. The response is a sequence of event slots, of at most
+/// 512,000 bytes.
 /// </summary>
 internal sealed class ClusterEvents : IDisposable
 {
@@ -25,7 +26,9 @@ internal sealed class ClusterEvents : IDisposable
         registration = node.Rpc.Handle(Topic, (request, _) => new(Respond(request.Span)));
     }
 
-    /// <summary>The events of this member and of those that respond, the oldest first.</summary>
+    /// <summary>
+    /// Returns the events since a time, of this member and of all members that respond, oldest first.
+    /// </summary>
     public async Task<IReadOnlyList<LoomEvent>> GatherAsync(DateTimeOffset since, CancellationToken cancellationToken)
     {
         byte[] request = new byte[sizeof(long)];
@@ -39,7 +42,7 @@ internal sealed class ClusterEvents : IDisposable
             )
             .ConfigureAwait(false);
 
-        // A member that waits to be let in is in no configuration yet, and its events say why.
+        // A member that waits to be admitted is in no configuration yet. Its events say why, so they are still shown.
         Member? here = members.FirstOrDefault(member => member.Id == self);
         IEnumerable<LoomEvent> own = journal
             .Since(since)

@@ -3,14 +3,16 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// The newest events of this member, in memory. Any thread may add one: it takes a short lock and touches no file.
-/// Each event has a slot, which is also its place in the file.
+/// Holds the newest events of this member in memory. Any thread may add one, which takes a short lock and touches no
+/// file. Each event occupies a slot, whose number is also its position in the journal's file.
 /// </summary>
 internal sealed class EventJournal(TimeProvider time)
 {
     public const int Slots = 1000;
 
-    /// <summary>One more event of an id takes the place of the oldest of that id.</summary>
+    /// <summary>
+    /// The maximum number of events with the same id. A further one replaces the oldest event of that id.
+    /// </summary>
     public const int MostOfOneId = 200;
 
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
@@ -32,7 +34,7 @@ internal sealed class EventJournal(TimeProvider time)
         }
     }
 
-    /// <summary>The events from a time on, in the order in which they happened.</summary>
+    /// <summary>Returns the events from a time on, in the order in which they happened.</summary>
     public List<KeptEvent> Since(DateTimeOffset since)
     {
         KeptEvent?[] all;
@@ -44,7 +46,9 @@ internal sealed class EventJournal(TimeProvider time)
         return [.. all.OfType<KeptEvent>().Where(kept => kept.Time >= since).OrderBy(kept => kept.Number)];
     }
 
-    /// <summary>Puts the slots of the file before the events that this process has added so far.</summary>
+    /// <summary>
+    /// Loads the events from the journal's file, and orders them before those that this process has added so far.
+    /// </summary>
     public void Restore(IReadOnlyList<KeptEvent?> saved)
     {
         lock (gate)
@@ -64,7 +68,7 @@ internal sealed class EventJournal(TimeProvider time)
         }
     }
 
-    /// <summary>The slots that the file lacks, in the order of the file.</summary>
+    /// <summary>Returns the events that are not in the file yet, sorted by slot.</summary>
     public List<(int Slot, KeptEvent Event)> Unsaved()
     {
         lock (gate)
@@ -73,7 +77,9 @@ internal sealed class EventJournal(TimeProvider time)
         }
     }
 
-    /// <summary>The file has this event. Its slot may hold a newer one by now.</summary>
+    /// <summary>
+    /// Notes that an event was written to the file. The slot stays unsaved if it holds a newer event by now.
+    /// </summary>
     public void Saved(int slot, KeptEvent kept)
     {
         lock (gate)
@@ -104,8 +110,9 @@ internal sealed class EventJournal(TimeProvider time)
     }
 
     /// <summary>
-    /// A full journal gives up what is older than a day, and then the most frequent id pays. So a flood cannot push out
-    /// the one election that explains it.
+    /// Returns the slot for a new event. A full journal first evicts an event that is older than a day, and otherwise
+    /// the oldest event of the most frequent id. So a flood of one event cannot push out the one election that explains
+    /// it.
     /// </summary>
     private int SlotFor(KeptEvent kept)
     {

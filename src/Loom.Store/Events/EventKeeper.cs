@@ -7,8 +7,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// Keeps the journal of an open member: looks at its status, and saves new events. It has a thread of its own, so a
-/// disk that hangs holds up nothing else. Made once the directory is locked, and disposed of before the lock ends.
+/// Maintains the event journal of an open member: it polls the member's status for changes, and saves new events to the
+/// file. It has its own thread, so a hanging disk delays nothing else. Create it after the data directory is locked,
+/// and dispose of it before the lock is released.
 /// </summary>
 internal sealed class EventKeeper : IAsyncDisposable
 {
@@ -23,7 +24,7 @@ internal sealed class EventKeeper : IAsyncDisposable
     private readonly ILogger log;
     private readonly StatusChanges changes;
 
-    // A wait for a task would spin and yield first, five times a second.
+    // This is not a task, because each wait for a task would spin and yield first, five times a second.
     private readonly Signal stopping = new();
     private readonly Task running;
     private volatile bool isAbandoned;
@@ -47,10 +48,12 @@ internal sealed class EventKeeper : IAsyncDisposable
         );
     }
 
-    /// <summary>The events of all members.</summary>
+    /// <summary>Gathers the events of all members.</summary>
     public ClusterEvents Cluster { get; }
 
-    /// <summary>The journal of a member that begins to open. It stays in memory until the member is open.</summary>
+    /// <summary>
+    /// Creates the journal for a member that is starting. The journal stays in memory until the member is open.
+    /// </summary>
     public static EventJournal Begin()
     {
         EventJournal journal = new(TimeProvider.System);
@@ -58,7 +61,9 @@ internal sealed class EventKeeper : IAsyncDisposable
         return journal;
     }
 
-    /// <summary>The replicated log does not say who asked for a change of members, so the journal does.</summary>
+    /// <summary>
+    /// Records who asked for a change of the members or of a setting, because the replicated log does not say that.
+    /// </summary>
     public void ChangeAsked(string caller, string what, string steps) =>
         log.LogInformation(
             JournalEvents.MemberChangeAsked,
@@ -68,7 +73,9 @@ internal sealed class EventKeeper : IAsyncDisposable
             steps
         );
 
-    /// <summary>The audit feed gets this only with a quorum.</summary>
+    /// <summary>
+    /// Records who reads a backup. The audit feed records that too, but only while there is a quorum.
+    /// </summary>
     public void BackupOpened(string caller, Revision revision) =>
         log.LogInformation(
             JournalEvents.BackupOpened,
@@ -129,7 +136,9 @@ internal sealed class EventKeeper : IAsyncDisposable
         }
     }
 
-    /// <summary>What a failure leaves unsaved is tried again at the next look.</summary>
+    /// <summary>
+    /// Writes the new events to the file. Events that a failure leaves unsaved are retried at the next poll.
+    /// </summary>
     private void Save() =>
         Try(() =>
         {

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// The events of the journal (docs/reference/logging.md). The host's log gets only those of an outage. Users filter by
-/// them: never change or reuse an id.
+/// The events that are recorded in a member's journal (docs/reference/logging.md). Only those about an outage also go
+/// to the host's log. Users filter by id, so never change or reuse one.
 /// </summary>
 internal static class JournalEvents
 {

@@ -4,10 +4,13 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// The file <c>events/journal</c>: slots that are overwritten in place, so it never needs space for a second copy.
-/// It is never flushed, because that would compete with the log. One thread at a time.
+/// Reads and writes the file <c>events/journal</c>. It consists of slots that are overwritten in place, so it never
+/// needs space for a second copy. It is never flushed, because that would compete with the Raft log for the disk. Only
+/// one thread may use it at a time.
 /// </summary>
-/// <remarks>It has a folder of its own: a restore that is repeated removes folders, but no file that it does not know.</remarks>
+/// <remarks>
+/// The file has its own folder, because a repeated restore removes folders, but no file that it does not know.
+/// </remarks>
 internal sealed class JournalFile(string dataDirectory) : IDisposable
 {
     private readonly string folder = Path.GetFullPath(Path.Combine(dataDirectory, "events"));
@@ -15,7 +18,10 @@ internal sealed class JournalFile(string dataDirectory) : IDisposable
 
     public KeptEvent?[] Read() => Read(Open());
 
-    /// <summary>Creates and changes nothing, so it is for a directory that this process does not hold.</summary>
+    /// <summary>
+    /// Returns the events in the file without creating or changing anything, so it suits a directory that this process
+    /// has not locked.
+    /// </summary>
     public KeptEvent?[] Peek()
     {
         using SafeFileHandle other = File.OpenHandle(
@@ -44,7 +50,7 @@ internal sealed class JournalFile(string dataDirectory) : IDisposable
     {
         if (file is null)
         {
-            // A data directory that an operator has deleted must not come back.
+            // Do not recreate a data directory that an operator has deleted.
             if (Directory.Exists(Path.GetDirectoryName(folder)))
             {
                 Posix.CreatePrivateDirectory(folder);

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// The log of a member. Each line goes to the host's log, and from the level Information on also to the journal,
-/// whatever level the host has chosen. Loom.Core logs elsewhere: its lines name keys.
+/// The logger factory of a member. It passes each message to the host's log. From the level Information up, it also
+/// adds the message to the event journal, whatever level the host has chosen. Loom.Core does not log through it,
+/// because its messages name keys.
 /// </summary>
 internal sealed class JournalLog(EventJournal journal, ILoggerFactory host) : ILoggerFactory
 {
@@ -41,7 +42,10 @@ internal sealed class JournalLog(EventJournal journal, ILoggerFactory host) : IL
 
         private static bool IsNotable(LogLevel level) => level is >= LogLevel.Information and < LogLevel.None;
 
-        /// <summary>Only these messages are known to speak of files and members. Any other one might quote a key.</summary>
+        /// <summary>
+        /// Returns the text to append for an exception. It includes the message only for the types whose messages are
+        /// known to be about files and members, because any other message might quote a key.
+        /// </summary>
         private static string Cause(Exception? exception) =>
             exception switch
             {

@@ -7,14 +7,16 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// An event of this member, and its slot of 512 bytes (docs/contribute/data-files.md). The file and the response to
-/// another member are both rows of such slots. Each has its own checksum, so damage costs one event.
+/// An event of this member, with its encoding as a slot of 512 bytes (docs/contribute/data-files.md). The journal's
+/// file and the response to another member are both sequences of such slots. Each slot has its own checksum, so damage
+/// costs only one event.
 /// </summary>
-/// <param name="Number">Grows with each event, also over restarts. The clock may go back; this does not.</param>
-/// <param name="Time">By the clock of this member.</param>
-/// <param name="Level">How grave it is.</param>
-/// <param name="Id">With its name.</param>
-/// <param name="Text">One line.</param>
+/// <param name="Number">A sequence number that grows with each event, also across restarts. Unlike the clock, it never
+/// goes back.</param>
+/// <param name="Time">When the event happened, by the clock of this member.</param>
+/// <param name="Level">How serious the event is.</param>
+/// <param name="Id">The id and the name of the kind of event.</param>
+/// <param name="Text">The message, as one line.</param>
 internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Level, EventId Id, string Text)
 {
     public const int SlotBytes = 512;
@@ -24,7 +26,7 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
     private const int MaxTextBytes = SlotBytes - TextAt;
     private const byte Format = 1;
 
-    /// <summary>As a user sees it.</summary>
+    /// <summary>Converts the event into its public form, with the name and the datacenter of its member.</summary>
     public LoomEvent Show(string member, string datacenter) =>
         new()
         {
@@ -37,7 +39,10 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
             Text = Text,
         };
 
-    /// <summary>A text as a slot holds it. Peers choose parts of some texts, so no control character stays.</summary>
+    /// <summary>
+    /// Shortens a text so that it fits into a slot. It also replaces control characters with spaces, because peers
+    /// choose parts of some texts.
+    /// </summary>
     public static string Fit(string text)
     {
         const string More = " …";
@@ -51,7 +56,7 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
         return text.Any(char.IsControl) ? string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c)) : text;
     }
 
-    /// <summary>Null: the slot is empty, damaged, or of another format.</summary>
+    /// <summary>Decodes one slot. Returns null if the slot is empty, damaged, or of another format.</summary>
     public static KeptEvent? Read(ReadOnlySpan<byte> slot)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(slot) != Crc32C.Continue(0, slot[4..]) || slot[4] != Format)
@@ -71,7 +76,10 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
             );
     }
 
-    /// <summary>One element for each whole slot.</summary>
+    /// <summary>
+    /// Decodes a sequence of slots. The result has one element for each whole slot, which is null if the slot holds no
+    /// readable event.
+    /// </summary>
     public static KeptEvent?[] ReadAll(ReadOnlySpan<byte> slots)
     {
         KeptEvent?[] events = new KeptEvent?[slots.Length / SlotBytes];

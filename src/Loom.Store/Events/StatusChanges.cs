@@ -6,15 +6,15 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// Makes events of the differences between two looks at the status. The consensus core is pure and logs nothing, so
-/// this is where elections and lost members become events.
+/// Logs an event for each difference between two polls of a member's status. The consensus core is pure and logs
+/// nothing, so this is where elections and lost members become events.
 /// </summary>
 internal sealed class StatusChanges(ILogger log, LoomOptions own)
 {
-    // An outage belongs into the host's log too. The member's factory writes to both.
+    // An outage belongs in the host's log too. The member's logger factory writes to both that and the journal.
     private readonly ILogger outages = own.LoggerFactory?.CreateLogger("Loom.Store") ?? log;
 
-    // Only a member that was connected can be lost: at a start none is connected yet.
+    // A peer is added only once it has connected, so that a start does not report every peer as lost.
     private readonly Dictionary<MemberId, bool> connected = [];
     private Configuration? members;
     private Failover? failover;
@@ -23,7 +23,7 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
 
     public void Tick(RaftNodeStatus status, Configuration configuration)
     {
-        // Until its cluster has formed a member knows only the list of its settings.
+        // Until its cluster has formed, a member knows only the list of members in its options.
         if (status.ClusterId == 0)
         {
             return;
@@ -115,8 +115,8 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
 
     private void CompareSettings(Configuration before, Configuration now)
     {
-        // The first values equal the member's own options, and are no change. One look may find a later value already.
-        // The node itself logs a new feature level.
+        // A cluster's first values equal the member's own options, and are not logged as a change. But the first poll
+        // may already find a later value, which is logged. The Raft node itself logs a new feature level.
         foreach (SharedSetting setting in SharedSetting.All.Where(one => one != SharedSetting.Level))
         {
             string name = setting.Name;

@@ -3,12 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>
-/// Fills the host's configuration from the store. A member that has its state does it before any other service starts.
-/// One whose cluster has not formed, or that is new, does it as soon as it can, and the host starts meanwhile: its port
-/// has to open, or an orchestrator that starts servers one by one never starts the others that the cluster waits for.
-/// Until then the health check of readiness says what is awaited.
-/// </summary>
+/// <summary>Loads the configuration sources of a host that read their values from the store.</summary>
+/// <remarks>
+/// A member that has its data loads them before any other service starts. A new member, or one whose cluster has not
+/// formed, loads them as soon as it can, and the host starts meanwhile. Its port has to open, because an orchestrator
+/// that starts servers one by one would otherwise never start the other members that the cluster waits for. Until the
+/// sources are loaded, the readiness check says what the host is waiting for.
+/// </remarks>
 internal sealed class ConfigurationStart(StoreStart start, ILogger log)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -17,10 +18,10 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
     private string? said;
     private long saidAt;
 
-    /// <summary>Attaches what can be attached now.</summary>
-    /// <returns>The rest.</returns>
-    /// <exception cref="LoomException">A value is no text, or the store has failed: the start of the host
-    /// ends.</exception>
+    /// <summary>Attaches each source to the store if the store can already serve it.</summary>
+    /// <returns>The sources that must be attached later, with <see cref="EndAsync"/>.</returns>
+    /// <exception cref="LoomException">A value is not text, or the store has failed. The host's start then
+    /// fails.</exception>
     public async Task<List<StoreConfigurationSource>> BeginAsync(IEnumerable<StoreConfigurationSource> sources)
     {
         List<StoreConfigurationSource> later = [];
@@ -40,7 +41,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
         return later;
     }
 
-    /// <summary>Attaches the rest, one after the other, as soon as each can be.</summary>
+    /// <summary>Attaches the remaining sources one after the other, and retries each until it succeeds.</summary>
     public async Task EndAsync(IReadOnlyList<StoreConfigurationSource> sources, CancellationToken cancellationToken)
     {
         foreach (StoreConfigurationSource source in sources)
@@ -67,7 +68,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
         }
         catch (LoomException exception)
         {
-            // A value that is no text, too: once it is mended in the store, this member goes on by itself.
+            // A value that is not text is retried too, so this member continues once the value is fixed in the store.
             LogFailure(exception);
             return false;
         }

@@ -7,11 +7,11 @@ using static Loom.Store.Hosting.ReplicaValues;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Configuration → options, by hand: no reflection. A value that cannot be read and a key that is no setting are faults
-/// with their path, next to all the others.
+/// Binds a configuration section to <see cref="LoomOptions"/> without reflection. An unreadable value or an unknown key
+/// becomes a validation error with its path, and is reported together with all other errors.
 /// </summary>
-/// <param name="configuration">The section.</param>
-/// <param name="optionsName">The options that it fills. The faults of one store are not those of another.</param>
+/// <param name="configuration">The section to read.</param>
+/// <param name="optionsName">The name of the options to fill. It keeps the errors of several stores apart.</param>
 internal sealed class LoomConfiguration(IConfiguration configuration, string optionsName = "")
     : IValidateOptions<LoomOptions>
 {
@@ -22,7 +22,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
 
     private readonly List<string> errors = [];
 
-    /// <summary>What may stand in the section, for the test that no option is forgotten.</summary>
+    /// <summary>The keys that the section may have. A test uses them to check that no option is forgotten.</summary>
     internal static IEnumerable<string> KeyNames =>
         [.. Keys.Names, .. TlsKeys.Names.Select(name => $"{nameof(LoomOptions.PeerTls)}:{name}")];
 
@@ -44,7 +44,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         Keys.Bind(configuration, options, errors);
     }
 
-    /// <summary>The type of an option decides how it is read.</summary>
+    /// <summary>Adds the configuration key of an option, with the parser for the option's type.</summary>
     private static ConfigurationKeys<LoomOptions> AddKey(ConfigurationKeys<LoomOptions> keys, OptionRow option)
     {
         string name = option.Entry.Name;

@@ -4,20 +4,27 @@ using Microsoft.Extensions.Hosting;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>What a health check asks.</summary>
+/// <summary>The question that a health check asks about a replica.</summary>
 internal enum LoomHealthProbe
 {
-    /// <summary>This member has not failed: restarting it would not help.</summary>
+    /// <summary>
+    /// The liveness probe, which passes unless this member has failed. While it passes, a restart would not help.
+    /// </summary>
     Live,
 
-    /// <summary>This member is ready (<see cref="Readiness"/>) and has passed a read barrier: send it traffic.</summary>
+    /// <summary>
+    /// The readiness probe, which passes if this member should get traffic: it is ready (<see cref="Readiness"/>) and
+    /// has passed a read barrier.
+    /// </summary>
     Ready,
 
-    /// <summary>A quorum was heard lately: writes work.</summary>
+    /// <summary>The probe that passes if a quorum was heard recently, so that writes should work.</summary>
     Quorum,
 }
 
-/// <summary>Health of this replica, with role, term, lag and datacenters as data.</summary>
+/// <summary>
+/// Runs one health probe against this replica, and adds its role, term, lag and datacenters to the result's data.
+/// </summary>
 internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request, IHostApplicationLifetime? lifetime)
     : IHealthCheck
 {

@@ -9,10 +9,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Opens the store before any other service of the host starts, and closes it after all have stopped (handing
-/// leadership over). If another process holds the data directory, the host starts without the store and is not ready:
-/// in an overlapped restart, the old process is stopped only after the new one has started.
+/// Opens the store before any other service of the host starts, and closes it after all have stopped. Closing hands
+/// leadership over to another member.
 /// </summary>
+/// <remarks>
+/// If another process holds the data directory, the host starts without the store and is not ready until the directory
+/// is free. It cannot wait, because in an overlapped restart the old process is stopped only after the new one has
+/// started.
+/// </remarks>
 internal sealed class LoomHostedService(
     StoreStart start,
     Func<LoomOptions> readOptions,
@@ -64,8 +68,9 @@ internal sealed class LoomHostedService(
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <exception cref="LoomException">The store could not be opened after the host had started. So the process ends
-    /// with an error, as it does when its start fails.</exception>
+    /// <summary>Closes the store, after all other services of the host have stopped.</summary>
+    /// <exception cref="LoomException">The store could not be opened after the host had started. Throwing here ends the
+    /// process with an error, as a failed start does.</exception>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         await stop.CancelAsync().ConfigureAwait(false);
@@ -78,13 +83,16 @@ internal sealed class LoomHostedService(
         }
     }
 
-    // A host may be disposed of without a stop. The source has no timer, so it holds nothing once it is cancelled.
+    // A host may be disposed of without a stop. The token source has no timer, so cancelling it is enough.
     public void Dispose() => stop.Cancel();
 
     private static ILogger Log(LoomOptions options, string category = "Loom.Store") =>
         options.LoggerFactory?.CreateLogger(category) ?? NullLogger.Instance;
 
-    /// <returns>False: another process holds the directory, and the caller may wait for it.</returns>
+    /// <summary>
+    /// Opens the store. Returns false if another process holds the data directory and <paramref name="mayWait"/> is
+    /// true.
+    /// </summary>
     private async Task<bool> TryOpenAsync(LoomOptions options, bool mayWait, CancellationToken cancellationToken)
     {
         try
@@ -141,7 +149,7 @@ internal sealed class LoomHostedService(
 
         StoreConfigurationSource[] first = [.. later.Where(source => source.WaitForFirstLoad)];
 
-        // The host's start-up timeout bounds it.
+        // This wait has no limit of its own. The host's startup timeout ends it.
         await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);
         configuring = configuration.EndAsync([.. later.Except(first)], stop.Token);
         start.SetOpened();

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Options;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>All faults of the options in one message, before the host starts anything.</summary>
+/// <summary>Validates the options before the host starts any service, and reports all errors at once.</summary>
 internal sealed class LoomOptionsValidator : IValidateOptions<LoomOptions>
 {
     public ValidateOptionsResult Validate(string? name, LoomOptions options)

@@ -53,7 +53,8 @@ public static class LoomServiceCollectionExtensions
     /// Its health checks are <c>loom-live-NAME</c>, <c>loom-ready-NAME</c> and <c>loom-quorum-NAME</c>.
     /// </summary>
     /// <param name="services">The services of the host.</param>
-    /// <param name="name">The key of the service, and the name of its options. It is not the name of the member.</param>
+    /// <param name="name">The key of the service, and the name of its options. It is not the name of the
+    /// member.</param>
     /// <param name="configure">Changes the settings.</param>
     public static LoomBuilder AddKeyedLoom(
         this IServiceCollection services,
@@ -67,7 +68,8 @@ public static class LoomServiceCollectionExtensions
 
     /// <summary>Adds one more store under a name, with settings from a section of the configuration.</summary>
     /// <param name="services">The services of the host.</param>
-    /// <param name="name">The key of the service, and the name of its options. It is not the name of the member.</param>
+    /// <param name="name">The key of the service, and the name of its options. It is not the name of the
+    /// member.</param>
     /// <param name="configuration">The section, with the same keys as that of <c>AddLoom</c>.</param>
     public static LoomBuilder AddKeyedLoom(this IServiceCollection services, string name, IConfiguration configuration)
     {

@@ -1,25 +1,35 @@
 namespace Loom.Store.Hosting;
 
-/// <summary>
-/// Whether a replica has what its cluster has committed. Its own commit index does not tell: that of a replica which
-/// catches up is only as far as its log. A read barrier tells, so each health check starts one unless one is under way.
-/// The last barrier that has ended counts. A check that ends first does not cancel it, or a slow one would never count.
-/// </summary>
+/// <summary>Checks for the readiness probe whether a replica has all that its cluster has committed.</summary>
+/// <remarks>
+/// The replica's own commit index cannot show that, because while the replica catches up, that index reaches only as
+/// far as its log. A read barrier shows it, so each health check starts one unless one is under way. The result is that
+/// of the last barrier that has finished. A check that times out does not cancel its barrier, or a slow barrier would
+/// never count.
+/// </remarks>
 internal sealed class ReplicaFreshness(ILoomReplica store)
 {
     private const string Unconfirmed = "This replica has not yet confirmed that it has what the cluster has committed.";
 
-    /// <summary>Probes of orchestrators end after a second by default.</summary>
+    /// <summary>
+    /// How long a check waits for a barrier. It is short, because the probes of orchestrators time out after a second
+    /// by default.
+    /// </summary>
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock gate = new();
     private Task barrier = Task.CompletedTask;
     private volatile string? problem = Unconfirmed;
 
-    /// <summary>The replica was seen without a leader, so it may have missed any number of writes.</summary>
+    /// <summary>
+    /// Discards the last result. Call it when the replica has no leader, because it may then miss any number of writes.
+    /// </summary>
     public void Forget() => problem = Unconfirmed;
 
-    /// <returns>Why the replica may be behind; null: the last barrier has passed.</returns>
+    /// <summary>
+    /// Starts a read barrier unless one is under way. Returns null if the last finished barrier has passed, and
+    /// otherwise the reason why the replica may be behind.
+    /// </summary>
     public async Task<string?> CheckAsync(CancellationToken cancellationToken)
     {
         Task current;
@@ -38,7 +48,10 @@ internal sealed class ReplicaFreshness(ILoomReplica store)
         return problem;
     }
 
-    /// <summary>Ends within <see cref="LoomOptions.RequestTimeout"/>, or when the store closes.</summary>
+    /// <summary>
+    /// Runs one read barrier and records its result. It finishes within <see cref="LoomOptions.RequestTimeout"/>, or
+    /// when the store closes.
+    /// </summary>
     private async Task ConfirmAsync()
     {
         try

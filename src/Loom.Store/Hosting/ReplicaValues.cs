@@ -4,13 +4,18 @@ using static Loom.Store.Hosting.ConfigurationValues;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>Reads the values of configuration that only a replica has. Members are text or objects.</summary>
+/// <summary>
+/// Parses the configuration values that only a replica has: the placement goal and the list of members.
+/// </summary>
 internal static class ReplicaValues
 {
     public static PlacementGoal Goal(IConfigurationSection section) =>
         Name<PlacementGoal>(section, "Majority or TwoDatacenters");
 
-    /// <summary>The text of <c>--initial-cluster</c>, the same in pieces, or an object for each member.</summary>
+    /// <summary>
+    /// Reads the list of members. It may be one text in the format of <c>--initial-cluster</c>, an array of such texts,
+    /// or an array with an object for each member.
+    /// </summary>
     public static IReadOnlyList<InitialMember> Members(IConfigurationSection section, List<string> errors)
     {
         IConfigurationSection[] children = [.. section.GetChildren()];

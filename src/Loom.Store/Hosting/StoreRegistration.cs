@@ -9,10 +9,11 @@ using static Loom.Store.Hosting.StoreServices;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>
-/// Registers the services of one store. Its name is null for the store of <c>AddLoom</c>. The parts of a store are keyed
-/// by the name of its options, which is empty then.
-/// </summary>
+/// <summary>Registers the options, services and health checks of one store with dependency injection.</summary>
+/// <remarks>
+/// The store of <c>AddLoom</c> has the name null. The internal services of a store are keyed by the name of its
+/// options, which for that store is the empty string.
+/// </remarks>
 internal static class StoreRegistration
 {
     public static LoomBuilder Add(IServiceCollection services, string? name, Action<LoomOptions>? configure)

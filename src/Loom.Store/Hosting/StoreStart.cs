@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// How far a host has come with its store. The host makes its services before it opens the replica, so the store that
-/// they get is there from the first moment.
+/// Holds a host's store, and tracks whether it is open yet. The host constructs its services before it opens the
+/// replica, so the <see cref="Store"/> object that they get must exist from the start.
 /// </summary>
 internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 {
@@ -20,14 +20,16 @@ internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 
     public Task Opened => opened.Task;
 
-    /// <summary>The store that services get by injection. It says so when it is called too early.</summary>
+    /// <summary>
+    /// The store that is injected into services. A call before it is open fails with an error that says so.
+    /// </summary>
     public LoomStore Store { get; }
 
-    /// <summary>Status, or null while the store is not open.</summary>
+    /// <summary>The status of the store, or null while the store is not open.</summary>
     public LoomStatus? Status => Store.IsOpen ? Store.Status : null;
 
     public void SetOpened() => opened.TrySetResult();
 
-    /// <summary>Also for a host whose start fails after the replica was opened.</summary>
+    /// <summary>Closes the store. This also covers a host whose start fails after the replica was opened.</summary>
     public ValueTask DisposeAsync() => Store.DisposeAsync();
 }

@@ -1,6 +1,8 @@
 namespace Loom.Store.Inspection;
 
-/// <summary>What a member does now. Its counts only grow, so each reader takes its own differences.</summary>
+/// <summary>
+/// The current activity of a member. Its counters only grow, so each reader computes rates from its own differences.
+/// </summary>
 internal sealed record ActivityReport
 {
     public double UpSeconds { get; set; }
@@ -11,10 +13,10 @@ internal sealed record ActivityReport
 
     public int Watches { get; set; }
 
-    /// <summary>Why its log or its applier waits for space.</summary>
+    /// <summary>Why the member's log or applier is waiting for disk space, or null if neither is.</summary>
     public string? Pause { get; set; }
 
-    /// <summary>It leads, and its autopilot is on and has nothing to do.</summary>
+    /// <summary>Whether this member leads, and its autopilot is turned on and has nothing to do.</summary>
     public bool IsAutopilotIdle { get; set; }
 
     public long LocalReads { get; set; }
@@ -23,6 +25,8 @@ internal sealed record ActivityReport
 
     public long FailedWrites { get; set; }
 
-    /// <summary>Its writes by their duration. Each bucket is [upper bound in microseconds, count].</summary>
+    /// <summary>
+    /// A histogram of the durations of the member's writes. Each bucket is [upper bound in microseconds, count].
+    /// </summary>
     public IReadOnlyList<long[]> Writes { get; set; } = [];
 }

@@ -3,14 +3,18 @@ using Loom.Raft.Model;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>A monotonic clock stood still.</summary>
+/// <summary>
+/// Describes a time in which a monotonic clock stood still: how long it was, and how long ago it was seen.
+/// </summary>
 internal sealed record PauseReport
 {
     public double Milliseconds { get; set; }
 
     public double AgeMilliseconds { get; set; }
 
-    /// <summary>Null: there was no pause, or it was this member's own.</summary>
+    /// <summary>
+    /// Returns the report for a pause. It returns null if there was no pause, or if the pause was this member's own.
+    /// </summary>
     public static PauseReport? Of(ClockPause? pause) =>
         pause is { Lost: > 0 } seen
             ? new PauseReport
@@ -21,21 +25,25 @@ internal sealed record PauseReport
             : null;
 }
 
-/// <summary>The clocks of an observer, as its source has heard of them.</summary>
+/// <summary>Describes how far an observer's clocks are off, as measured by the member that feeds it.</summary>
 internal sealed record ObserverClockReport
 {
-    /// <summary>Of each kind of fault, a member reports the observers that are furthest off.</summary>
+    /// <summary>
+    /// For each kind of clock fault, a member reports at most this many observers, those that are furthest off.
+    /// </summary>
     private const int MostOfKind = 10;
 
     public string Name { get; set; } = "";
 
-    /// <summary>How far its date is ahead of the cluster's.</summary>
+    /// <summary>How far the observer's date is ahead of the cluster's.</summary>
     public double AheadMilliseconds { get; set; }
 
-    /// <summary>How much faster its monotonic clock runs than its source's. 0 while that is not measured.</summary>
+    /// <summary>
+    /// How much faster the observer's monotonic clock runs than its source's. It is 0 until that is measured.
+    /// </summary>
     public double FasterPercent { get; set; }
 
-    /// <summary>What the round trip may explain of that.</summary>
+    /// <summary>The margin of error of <see cref="FasterPercent"/>, which comes from the round-trip time.</summary>
     public double FasterErrorPercent { get; set; }
 
     public PauseReport? Pause { get; set; }

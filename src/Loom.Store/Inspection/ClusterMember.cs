@@ -5,39 +5,53 @@ internal sealed record ClusterMember
 {
     public ulong Id { get; set; }
 
-    /// <summary>Empty: it was added without a name, and has not started yet.</summary>
+    /// <summary>The member's name. It is empty if the member was added without one, and has not started yet.</summary>
     public string Name { get; set; } = "";
 
     public string Datacenter { get; set; } = "";
 
-    /// <summary>What it is for: voter, standby, learner, joining or suspended.</summary>
+    /// <summary>The member's role in the configuration: voter, standby, learner, joining or suspended.</summary>
     public string Role { get; set; } = "";
 
     public IReadOnlyList<string> PeerUrls { get; set; } = [];
 
     public IReadOnlyList<string> ClientUrls { get; set; } = [];
 
-    /// <summary>True for the reporting member itself.</summary>
+    /// <summary>
+    /// Whether the reporting member is connected to this member. It is true for the reporting member itself.
+    /// </summary>
     public bool Connected { get; set; }
 
-    /// <summary>It is connected, and its pings arrive. True for the reporting member itself.</summary>
+    /// <summary>
+    /// Whether this member is connected and its pings arrive. It is true for the reporting member itself.
+    /// </summary>
     public bool IsHeard { get; set; }
 
-    /// <summary>Why the reporting member has no connection with it, as last seen.</summary>
+    /// <summary>The last known reason why the reporting member has no connection to this member, or null.</summary>
     public string? Trouble { get; set; }
 
-    /// <summary>On the leader: the index that is known to be durable there. Elsewhere 0.</summary>
+    /// <summary>
+    /// The log index that the leader knows to be durable on this member. It is 0 unless the reporting member leads.
+    /// </summary>
     public long MatchIndex { get; set; }
 
-    /// <summary>The smoothed round-trip time. Null: not measured.</summary>
+    /// <summary>The smoothed round-trip time to this member, or null if it is not measured.</summary>
     public double? RttMilliseconds { get; set; }
 
-    /// <summary>A voter that the leader cannot count on now: it is cut off, or behind.</summary>
+    /// <summary>
+    /// Whether this member is a voter that the leader cannot count on now, because it is cut off or behind.
+    /// </summary>
     public bool Missing { get; set; }
 
-    /// <summary>The version that the two speak; of the reporting member its newest. 0: it was not heard.</summary>
+    /// <summary>
+    /// The protocol version between the reporting member and this one, or 0 if this one was not heard. For the
+    /// reporting member itself, it is the newest version that it supports.
+    /// </summary>
     public int ProtocolVersion { get; set; }
 
-    /// <summary>The leader knows that of all members, and each other member only of itself.</summary>
+    /// <summary>
+    /// Whether this member holds a read lease. The leader knows that for all members, and any other member only for
+    /// itself.
+    /// </summary>
     public bool HoldsReadLease { get; set; }
 }

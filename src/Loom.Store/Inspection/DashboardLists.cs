@@ -8,8 +8,8 @@ using Loom.Store.State;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// The watches, leases and locks of this replica, for the dashboard. They need no quorum. A list stops at its bound, and
-/// then says <c>"more": true</c>.
+/// Writes the lists of this replica's watches, leases and locks as JSON, for the dashboard. They need no quorum. Each
+/// list has a maximum size, and says <c>"more": true</c> if it was cut off.
 /// </summary>
 internal static class DashboardLists
 {
@@ -17,10 +17,12 @@ internal static class DashboardLists
     private const int MostLookedAt = 10_000;
     private const int KeysOfLease = 5;
 
-    // One more row with the longest keys still fits into a response of 1 MiB.
+    // Beyond this size, one more row with the longest keys still fits into a response of 1 MiB.
     private const int MostBytes = 400_000;
 
-    /// <summary>Watches of the same range are one row. The range with most watches comes first.</summary>
+    /// <summary>
+    /// Writes one row for each watched range, with its number of watches. The range with the most watches comes first.
+    /// </summary>
     public static void WriteWatches(Utf8JsonWriter json, StoreReplica replica)
     {
         List<(KeyRange Range, bool IsLive)> watches = replica.Machine.Watches.Some(MostLookedAt);
@@ -38,7 +40,7 @@ internal static class DashboardLists
         json.WriteBoolean("more", more || watches.Count == MostLookedAt);
     }
 
-    /// <summary>The lease that is due next comes first.</summary>
+    /// <summary>Writes one row for each lease, in the order in which they expire.</summary>
     public static void WriteLeases(Utf8JsonWriter json, StoreReplica replica)
     {
         long now = replica.ClusterTime;
@@ -62,7 +64,10 @@ internal static class DashboardLists
         json.WriteBoolean("more", more);
     }
 
-    /// <summary>The names of locks and elections. A claim is the key <c>NAME/hex(lease)</c> under that lease.</summary>
+    /// <summary>
+    /// Writes the names of locks and elections. It finds them by their claims, each of which is the key
+    /// <c>NAME/hex(lease)</c> attached to that lease.
+    /// </summary>
     public static void WriteLocks(Utf8JsonWriter json, StoreReplica replica)
     {
         AllLeases all = replica.Machine.ReadLeases(static (leases, _) => leases.All());
@@ -72,7 +77,7 @@ internal static class DashboardLists
         {
             byte[] ending = Encoding.ASCII.GetBytes("/" + Hex(lease.Id));
 
-            // A lease of very many keys must not use up what is left for the others.
+            // Limit the keys of each lease, so that a lease with very many keys does not crowd out the others.
             foreach (ReadOnlyMemory<byte> key in KeysOf(replica, lease).Take(MostRows))
             {
                 if (key.Span.EndsWith(ending))
@@ -86,15 +91,17 @@ internal static class DashboardLists
         json.WriteBoolean("more", more || all.Count > MostLookedAt);
     }
 
-    /// <summary>The applier's lock is held for one lease at a time.</summary>
+    /// <summary>Returns the keys of one lease. The applier's lock is so held for only one lease at a time.</summary>
     private static ImmutableSortedSet<ReadOnlyMemory<byte>> KeysOf(StoreReplica replica, Lease lease) =>
         replica.Machine.ReadLeases((leases, _) => leases.KeysOf(lease.Id));
 
-    /// <summary>As Go prints it, which is how it stands in the key of a claim.</summary>
+    /// <summary>Formats a lease id in hexadecimal as Go does, which is how it appears in the key of a claim.</summary>
     private static string Hex(long id) =>
         (id < 0 ? "-" : "") + unchecked((ulong)(id < 0 ? -id : id)).ToString("x", CultureInfo.InvariantCulture);
 
-    /// <returns>Rows were left out.</returns>
+    /// <summary>
+    /// Writes the array "rows", up to the limits of count and size. Returns true if rows were left out.
+    /// </summary>
     private static bool WriteRows<T>(Utf8JsonWriter json, IEnumerable<T> rows, Action<T> write)
     {
         bool more = false;

@@ -9,15 +9,19 @@ using Loom.Store.Replica;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// What every member tells the member that serves the dashboard (decision 0043). Responses are JSON; fields are only added.
-/// They hold keys, and no caller is checked here. The dashboard checks its user before it shows any.
+/// Handles the requests of the member that serves the dashboard (decision 0043). The responses are JSON, to which later
+/// versions may only add fields. They contain keys, but no caller is checked here, because the dashboard checks its
+/// user before it shows any.
 /// </summary>
 internal sealed class DashboardRpcHandlers(StoreReplica replica)
 {
-    /// <summary>Request: the span in seconds, as four bytes. Response: its steps, each [writes a second, p99 in microseconds].</summary>
+    /// <summary>
+    /// The topic that asks for the history of writes. The request is a time span in seconds, as four bytes. The
+    /// response has the steps of that span, each as [writes per second, p99 in microseconds].
+    /// </summary>
     public const string HistoryTopic = "loom.page.history";
 
-    /// <summary>The handlers end with the node.</summary>
+    /// <summary>Registers the handlers, which stay registered until the node closes.</summary>
     public void Register(MemberRpc rpc)
     {
         Handle("loom.page.watches", json => DashboardLists.WriteWatches(json, replica));
@@ -43,7 +47,10 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica)
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>Only the leader can hand over. The response is empty, or says why it did not.</summary>
+    /// <summary>
+    /// Transfers leadership to the member that the request names, which only the leader can do. The response is empty
+    /// on success, and otherwise gives the reason.
+    /// </summary>
     private async ValueTask<byte[]> TransferAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
         if (!BinaryPrimitives.TryReadUInt64LittleEndian(request.Span, out ulong target))

@@ -3,26 +3,36 @@ using Loom.Raft;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>The requests between members that the dashboard, <c>loom doctor</c> and <c>loom debug collect</c> need.</summary>
+/// <summary>
+/// The topics and timeouts of the requests between members that the dashboard, <c>loom doctor</c> and <c>loom debug
+/// collect</c> use.
+/// </summary>
 internal static class DoctorRpc
 {
-    /// <summary>Response: <see cref="MemberReport"/>, without its part for root.</summary>
+    /// <summary>The topic that asks for a <see cref="MemberReport"/> without the part that only root may see.</summary>
     public const string Report = "loom.report";
 
-    /// <summary>Request: <see cref="Wait(TimeSpan)"/>. Response: <see cref="MemberReport"/>, with all its parts.</summary>
+    /// <summary>
+    /// The topic that asks for a complete <see cref="MemberReport"/>. The request comes from
+    /// <see cref="Wait(TimeSpan)"/>.
+    /// </summary>
     public const string RootReport = "loom.report.root";
 
-    /// <summary>Response: i64 ticks of the UTC clock, i64 applied index.</summary>
+    /// <summary>
+    /// The topic that probes a link. The response is two i64: the ticks of the UTC clock, and the applied index.
+    /// </summary>
     public const string Probe = "loom.doctor.probe";
 
-    /// <summary>Response: Prometheus' text. Only members with a client port respond.</summary>
+    /// <summary>
+    /// The topic that asks for metrics in the text format of Prometheus. Only members with a client port respond.
+    /// </summary>
     public const string Metrics = "loom.doctor.metrics";
 
     public static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(100);
     public static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(2);
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long the caller waits for the response, as i32 milliseconds.</summary>
+    /// <summary>Encodes a request that says how long the caller waits for the response, as i32 milliseconds.</summary>
     public static byte[] Wait(TimeSpan wait)
     {
         byte[] request = new byte[sizeof(int)];
@@ -33,7 +43,9 @@ internal static class DoctorRpc
     public static TimeSpan Wait(ReadOnlySpan<byte> request) =>
         Wait(request.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(request));
 
-    /// <summary>Within the bounds; 0 is the usual wait.</summary>
+    /// <summary>
+    /// Returns a requested wait, clamped to the allowed range. For 0 it returns <see cref="UsualWait"/>.
+    /// </summary>
     public static TimeSpan Wait(long milliseconds) =>
         milliseconds == 0
             ? UsualWait

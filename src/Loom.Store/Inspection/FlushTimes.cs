@@ -4,20 +4,28 @@ using Loom.Raft.Diagnostics;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// Keeps how long the last flushes of one member's log took. The doctor checks these real flushes, so it never writes to
-/// a disk that may be in trouble.
+/// Records how long the latest flushes of one member's log took. The doctor rates a disk by these real flushes, so it
+/// never has to write to a disk that may be in trouble.
 /// </summary>
 internal sealed class FlushTimes : IDisposable
 {
-    /// <summary>The doctor needs this many flushes before it calls a disk slow, because the few of a start say little.</summary>
+    /// <summary>
+    /// The number of flushes that the doctor needs before it calls a disk slow, because the few flushes of a start say
+    /// little.
+    /// </summary>
     public const int Fewest = 10;
 
     private const int Kept = 64;
 
-    /// <summary>An idle member must not be blamed for a slow disk of long ago.</summary>
+    /// <summary>
+    /// Older flushes are ignored, so that an idle member is not blamed for a disk that was slow long ago.
+    /// </summary>
     private const long RecentMilliseconds = 15 * 60_000;
 
-    /// <summary>Flushes that took this long together are enough. Otherwise a disk that has become very slow would show only after minutes.</summary>
+    /// <summary>
+    /// Once the newest flushes add up to this time, older ones are ignored. Otherwise a disk that has become very slow
+    /// would show only after minutes.
+    /// </summary>
     private const double EnoughSeconds = 5;
 
     private readonly MeterListener listener = new();
@@ -25,7 +33,7 @@ internal sealed class FlushTimes : IDisposable
     private readonly Lock gate = new();
     private long count;
 
-    /// <param name="directory">The member's data directory, by which its meter is found.</param>
+    /// <summary>Starts listening to the flush metric of the member that has this data directory.</summary>
     public FlushTimes(string directory)
     {
         KeyValuePair<string, object?> own = new(MemberMeter.DirectoryTag, Path.GetFullPath(directory));
@@ -40,7 +48,9 @@ internal sealed class FlushTimes : IDisposable
         listener.Start();
     }
 
-    /// <summary>How many of the newest flushes count, and their median; 0 without any.</summary>
+    /// <summary>
+    /// Returns the number of recent flushes that count, and their median duration. Both are 0 if there are none.
+    /// </summary>
     public (int Count, double Milliseconds) Recent()
     {
         long since = Environment.TickCount64 - RecentMilliseconds;

@@ -2,15 +2,15 @@ using Loom.Raft;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>What the host of a client port adds to the report of its member.</summary>
+/// <summary>Supplies what the server of a member's client port adds to that member's report.</summary>
 internal interface IClientPort
 {
-    /// <summary>What an operator should mend about this port.</summary>
+    /// <summary>What an operator should fix about this port.</summary>
     IReadOnlyList<string> Warnings { get; }
 
-    /// <summary>Where clients reach a member.</summary>
+    /// <summary>Returns the URLs at which clients reach a member.</summary>
     IReadOnlyList<string> UrlsOf(Member member, RaftNodeStatus raft);
 
-    /// <summary>For root only. Null: the port has not started.</summary>
+    /// <summary>Returns the details of the port that only root may see, or null if the port has not started.</summary>
     PortReport? Examine();
 }

@@ -1,13 +1,16 @@
 namespace Loom.Store.Inspection;
 
-/// <summary>What the reports of the members say about a raise of the feature level. Status and doctor share it.</summary>
+/// <summary>
+/// Works out from the members' reports whether the cluster's feature level can be raised. <c>loom status</c> and
+/// <c>loom doctor</c> both use it.
+/// </summary>
 internal static class LevelAdvice
 {
-    /// <summary>The level to which the cluster could rise, as far as its members go. Null: none.</summary>
-    /// <param name="responses">What each member says that responds.</param>
+    /// <summary>Returns the higher feature level that all members support, or null if there is none.</summary>
+    /// <param name="responses">The reports of the members that have responded.</param>
     public static int? Possible(IReadOnlyList<MemberReport> responses)
     {
-        // A member that is away may be on its way back to the older version.
+        // A disconnected member supports no level here, because it may be returning to the older version.
         int spoken = responses
             .SelectMany(response => response.Members)
             .GroupBy(seen => seen.Id, seen => seen.Connected ? seen.ProtocolVersion : 0)
@@ -17,7 +20,10 @@ internal static class LevelAdvice
         return spoken > 0 && spoken > responses.Max(response => response.FeatureLevel) ? spoken : null;
     }
 
-    /// <summary>Where the cluster stands, and which observers must be upgraded first.</summary>
+    /// <summary>
+    /// Returns a text that names the current and the possible level, and the members whose observers must be upgraded
+    /// first.
+    /// </summary>
     public static string Describe(int possible, IReadOnlyList<MemberReport> responses)
     {
         string[] feeding =

@@ -4,10 +4,16 @@ using Loom.Raft;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>Measures the link to another member: the round trip, the offset of its clock, and who is behind.</summary>
+/// <summary>
+/// Measures the link to another member: the round-trip time, the offset of that member's clock, and how far this member
+/// lags behind it.
+/// </summary>
 internal sealed class LinkProbe(IRaftNode node)
 {
-    /// <summary>The fastest one counts: the first also connects, and a busy machine delays some.</summary>
+    /// <summary>
+    /// The number of probes for each link. The fastest one counts, because the first must also connect, and a busy
+    /// machine delays some.
+    /// </summary>
     private const int Probes = 5;
     private const int ResponseBytes = 2 * sizeof(long);
 
@@ -21,13 +27,17 @@ internal sealed class LinkProbe(IRaftNode node)
         return response;
     }
 
-    /// <summary>Probes for half of the caller's wait at most, and gives this member a third of it to catch up.</summary>
+    /// <summary>
+    /// Measures the link to one member. It probes for at most half of the caller's <paramref name="wait"/>, and then
+    /// gives this member up to a third of it to catch up.
+    /// </summary>
     public async Task<LinkReport> MeasureAsync(MemberId other, TimeSpan wait, CancellationToken cancellationToken)
     {
         LinkReport link = new() { To = other.ToString() };
         long applied = await ProbeAsync(other, link, wait / 2, cancellationToken).ConfigureAwait(false);
 
-        // Under load two members never stand at the same entry. Only one that stays behind a fixed entry lags.
+        // Under load, two members are never at the same entry. So this member lags only if it stays behind a fixed
+        // entry.
         long began = Stopwatch.GetTimestamp();
         while (node.Status.AppliedIndex < applied && Stopwatch.GetElapsedTime(began) < wait / 3)
         {
@@ -57,7 +67,10 @@ internal sealed class LinkProbe(IRaftNode node)
         return link;
     }
 
-    /// <summary>Returns what the other member had applied at its first response; 0: it gave none.</summary>
+    /// <summary>
+    /// Sends the probes, and stores their results in the link's report. Returns the other member's applied index at its
+    /// first response, or 0 if it did not respond.
+    /// </summary>
     private async Task<long> ProbeAsync(
         MemberId other,
         LinkReport link,
@@ -89,7 +102,8 @@ internal sealed class LinkProbe(IRaftNode node)
 
     private static void Note(LinkReport link, MemberResponse response, long sent, long received)
     {
-        // The other member read its clock between the two readings here. The middle is wrong by half of that at most.
+        // The other member read its clock between our two readings. So their midpoint is off by at most half the
+        // interval.
         double error = Math.Abs(received - sent) / 2.0;
         double offset = BinaryPrimitives.ReadInt64LittleEndian(response.Bytes.Span) - sent - error;
         if (!link.HasAnswered || Milliseconds(error) < link.ClockErrorMilliseconds)

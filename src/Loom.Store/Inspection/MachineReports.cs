@@ -5,17 +5,19 @@ internal sealed record DiskReport
 {
     public string Directory { get; set; } = "";
 
-    /// <summary>As the system names it: ext4, tmpfs, nfs4.</summary>
+    /// <summary>The type of the file system as the operating system names it, such as ext4, tmpfs or nfs4.</summary>
     public string FileSystem { get; set; } = "";
 
     public long FreeBytes { get; set; }
 
     public long TotalBytes { get; set; }
 
-    /// <summary>How many more files can be made. Null: not known, or the file system has no such limit.</summary>
+    /// <summary>
+    /// How many more files can be created, or null if that is unknown or the file system has no such limit.
+    /// </summary>
     public long? FreeInodes { get; set; }
 
-    /// <summary>Below this the member counts as short of disk.</summary>
+    /// <summary>The free bytes below which the member counts as short of disk.</summary>
     public long MinFreeBytes { get; set; }
 }
 
@@ -30,16 +32,21 @@ internal sealed record ProcessReport
 
     public long ResidentBytes { get; set; }
 
-    /// <summary>What the runtime may use: the machine's memory, or less in a container; 0: not known.</summary>
+    /// <summary>
+    /// The memory that the runtime may use, which is the machine's or, in a container, less. It is 0 if it is not
+    /// known.
+    /// </summary>
     public long MemoryLimitBytes { get; set; }
 
-    /// <summary>What the settings give to records.</summary>
+    /// <summary>The memory that the member's options assign to records.</summary>
     public long RecordMemoryBytes { get; set; }
 
-    /// <summary>Null: not known on this system.</summary>
+    /// <summary>The number of files that the process has open, or null if it is not known on this system.</summary>
     public int? OpenFiles { get; set; }
 
-    /// <summary>Null: none, or not known on this system.</summary>
+    /// <summary>
+    /// The maximum number of open files, or null if there is no limit or it is not known on this system.
+    /// </summary>
     public long? FileLimit { get; set; }
 }
 
@@ -49,39 +56,48 @@ internal sealed record LinkReport
     /// <summary>The id of the other member, in hexadecimal.</summary>
     public string To { get; set; } = "";
 
-    /// <summary>Both directions are up, and the other member's pings arrive.</summary>
+    /// <summary>Whether both directions of the link are up, and the other member's pings arrive.</summary>
     public bool IsConnected { get; set; }
 
-    /// <summary>Why this member cannot connect to the other one.</summary>
+    /// <summary>Why this member cannot connect to the other one, or null if no problem is known.</summary>
     public string? Problem { get; set; }
 
-    /// <summary>The other member responded to a probe just now.</summary>
+    /// <summary>Whether the other member has just responded to a probe.</summary>
     public bool HasAnswered { get; set; }
 
-    /// <summary>The time of the probe ran out.</summary>
+    /// <summary>Whether the probe has timed out without any response.</summary>
     public bool IsLate { get; set; }
 
-    /// <summary>Of the fastest probe; without a response, the smoothed time of the pings. Null: not measured.</summary>
+    /// <summary>
+    /// The round-trip time of the fastest probe or, without a response, the smoothed time of the pings. It is null if
+    /// neither was measured.
+    /// </summary>
     public double? RoundTripMilliseconds { get; set; }
 
-    /// <summary>How far the other member's clock is ahead of this one's. Null: not measured.</summary>
+    /// <summary>How far the other member's clock is ahead of this one's, or null if that was not measured.</summary>
     public double? ClockOffsetMilliseconds { get; set; }
 
-    /// <summary>The true offset lies within this distance of the measured one.</summary>
+    /// <summary>The margin of error of <see cref="ClockOffsetMilliseconds"/>.</summary>
     public double ClockErrorMilliseconds { get; set; }
 
-    /// <summary>How much faster the other member's monotonic clock runs than this one's. Null: not measured yet.</summary>
+    /// <summary>
+    /// How much faster the other member's monotonic clock runs than this one's, or null if that is not measured yet.
+    /// </summary>
     public double? ClockFasterPercent { get; set; }
 
-    /// <summary>What the round trip may explain of that.</summary>
+    /// <summary>
+    /// The margin of error of <see cref="ClockFasterPercent"/>, which comes from the round-trip time.
+    /// </summary>
     public double ClockFasterErrorPercent { get; set; }
 
-    /// <summary>The last time that the other member's clock stood still. Null: it has not.</summary>
+    /// <summary>The last time that the other member's clock stood still, or null if it never has.</summary>
     public PauseReport? ClockPause { get; set; }
 
-    /// <summary>Entries that the other member had applied, and that this one still lacked after a wait.</summary>
+    /// <summary>
+    /// The number of entries that the other member had applied, and that this member still lacked after a wait.
+    /// </summary>
     public long EntriesBehind { get; set; }
 
-    /// <summary>The version of the protocol between the two; 0: the other member was not heard.</summary>
+    /// <summary>The protocol version between the two members, or 0 if the other member was not heard.</summary>
     public int ProtocolVersion { get; set; }
 }

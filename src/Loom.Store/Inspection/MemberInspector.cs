@@ -7,8 +7,8 @@ using Loom.Store.Replica;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// Sends this member's report to the members that ask, until it is disposed of. It needs no leader, and changes nothing.
-/// No caller is checked here: the member that asks has checked its user.
+/// Builds this member's report, and sends it to the members that ask, until it is disposed of. It needs no leader, and
+/// changes nothing. No caller is checked here, because the asking member has checked its user.
 /// </summary>
 internal sealed class MemberInspector : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class MemberInspector : IDisposable
         ];
     }
 
-    /// <summary>Null: the member has no client port.</summary>
+    /// <summary>The member's client port, or null if it has none.</summary>
     public IClientPort? Port
     {
         get => port;
@@ -67,7 +67,10 @@ internal sealed class MemberInspector : IDisposable
             },
         };
 
-    /// <summary>It only measures: the rules of the doctor evaluate.</summary>
+    /// <summary>
+    /// Responds with the complete report, including the probes of links and disk. It only measures, and leaves the
+    /// evaluation to the doctor's rules.
+    /// </summary>
     private async ValueTask<byte[]> ExamineAsync(ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         TimeSpan wait = DoctorRpc.Wait(request.Span);
@@ -107,7 +110,7 @@ internal sealed class MemberInspector : IDisposable
         return ReportJson.Write(Report(status) with { Root = root });
     }
 
-    /// <summary>What needs no probe.</summary>
+    /// <summary>Returns the part of the root report that needs no probe.</summary>
     private RootReport Setup()
     {
         LoomOptions inForce = SharedSetting.InForce(node.Configuration, replica.Options);

@@ -3,18 +3,18 @@ using System.Text.Json.Serialization;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// The state of one member, as <c>loom status</c>, <c>loom doctor</c> and the dashboard show it (decision 0043).
-/// It holds no key, value, user or secret: bug reports carry it.
+/// The state of one member, as <c>loom status</c>, <c>loom doctor</c> and the dashboard show it (decision 0043). It
+/// holds no key, value, user or secret, because users attach it to bug reports.
 /// </summary>
 /// <remarks>
-/// Each caller of the status gets the properties here, but for <see cref="Activity"/> and <see cref="Root"/>. A member
-/// without a state admits callers that have no token.
-/// Members of different versions exchange these records as JSON, so fields are only added. They have setters, because
-/// the generated reader drops the default of an <c>init</c> property that is absent.
+/// <para>Every caller of the status gets all properties except <see cref="Activity"/> and <see cref="Root"/>. On a
+/// member without a state, that includes callers without a token.</para>
+/// <para>Members of different versions exchange these records as JSON, so fields may only be added. They have setters,
+/// because the generated reader drops the default of an <c>init</c> property that is absent.</para>
 /// </remarks>
 internal sealed record MemberReport
 {
-    /// <summary>0: the cluster has not formed.</summary>
+    /// <summary>The id of the cluster, or 0 if it has not formed.</summary>
     public ulong ClusterId { get; set; }
 
     public ulong MemberId { get; set; }
@@ -23,22 +23,25 @@ internal sealed record MemberReport
 
     public string Version { get; set; } = "";
 
-    /// <summary>What it does now: leader, follower, candidate, standby, learner, observer, forming, failed or stopped.</summary>
+    /// <summary>
+    /// What the member is doing now: leader, follower, candidate, standby, learner, observer, forming, failed or
+    /// stopped.
+    /// </summary>
     public string Role { get; set; } = "";
 
     public long Term { get; set; }
 
-    /// <summary>0: no leader is known.</summary>
+    /// <summary>The id of the leader, or 0 if the member knows none.</summary>
     public ulong LeaderId { get; set; }
 
-    /// <summary>It has heard no leader with a quorum for three election timeouts.</summary>
+    /// <summary>Whether the member has heard no leader with a quorum for three election timeouts.</summary>
     public bool NoQuorum { get; set; }
 
-    /// <summary>It knows a leader that has a quorum.</summary>
+    /// <summary>Whether the member knows a leader that has a quorum.</summary>
     [JsonIgnore]
     public bool HasLeader => LeaderId != 0 && !NoQuorum;
 
-    /// <summary>Its cluster has committed entries, and it has the state of none of them.</summary>
+    /// <summary>Whether the cluster has committed entries, but this member has applied none of them.</summary>
     [JsonIgnore]
     public bool LacksState => AppliedIndex == 0 && CommitIndex > 0;
 
@@ -48,7 +51,9 @@ internal sealed record MemberReport
 
     public long AppliedIndex { get; set; }
 
-    /// <summary>In hexadecimal. It is equal on all replicas at one applied index.</summary>
+    /// <summary>
+    /// The hash of all applied entries, in hexadecimal. It is the same on all replicas at the same applied index.
+    /// </summary>
     public string ApplyHash { get; set; } = "";
 
     public long Revision { get; set; }
@@ -67,13 +72,13 @@ internal sealed record MemberReport
 
     public long SizeInUseBytes { get; set; }
 
-    /// <summary>0: no limit.</summary>
+    /// <summary>The quota, or 0 if there is no limit.</summary>
     public long QuotaBytes { get; set; }
 
-    /// <summary>-1: not known.</summary>
+    /// <summary>The free bytes of the data directory's file system, or -1 if they are not known.</summary>
     public long DiskFreeBytes { get; set; }
 
-    /// <summary>The duration of a read lease; 0: the cluster has none.</summary>
+    /// <summary>The duration of a read lease, or 0 if the cluster has read leases turned off.</summary>
     public long ReadLeaseMilliseconds { get; set; }
 
     /// <summary>The key prefixes that read leases cover, with commas. It is empty if they cover all keys.</summary>
@@ -81,83 +86,109 @@ internal sealed record MemberReport
 
     public bool HoldsReadLease { get; set; }
 
-    /// <summary>Linearizable reads by its read lease.</summary>
+    /// <summary>The number of linearizable reads that the member served by its read lease in the last minute.</summary>
     public long LocalReadsLastMinute { get; set; }
 
-    /// <summary>Linearizable reads through the leader.</summary>
+    /// <summary>The number of linearizable reads that went through the leader in the last minute.</summary>
     public long LeaderReadsLastMinute { get; set; }
 
     /// <summary>How many observers this member feeds.</summary>
     public int Observers { get; set; }
 
-    /// <summary>The newest feature level that all of these observers speak; 0: there is none.</summary>
+    /// <summary>
+    /// The newest feature level that all observers of this member support, or 0 if it has no observers.
+    /// </summary>
     public int ObserverLevel { get; set; }
 
-    /// <summary>The cluster of an observer that this member refuses, because it does not continue it. 0: there is none.</summary>
+    /// <summary>
+    /// The cluster id of an observer that this member refuses, because this cluster does not continue that one. It is 0
+    /// if there is no such observer.
+    /// </summary>
     public ulong RefusedClusterId { get; set; }
 
-    /// <summary>An observer is not among the <see cref="Members"/>, and knows nothing of their connections.</summary>
+    /// <summary>
+    /// Whether the report is that of an observer. An observer is not among the <see cref="Members"/>, and knows nothing
+    /// of their connections.
+    /// </summary>
     public bool IsObserver { get; set; }
 
-    /// <summary>Of an observer: the member that feeds it. 0: it has none now.</summary>
+    /// <summary>
+    /// The id of the member that feeds this observer, or 0 if it has no source now or is no observer.
+    /// </summary>
     public ulong SourceId { get; set; }
 
-    /// <summary>Null: it receives no state of another member now.</summary>
+    /// <summary>The progress of the snapshot that the member is receiving, or null if it receives none.</summary>
     public CopyReport? Copy { get; set; }
 
-    /// <summary>Why it has failed.</summary>
+    /// <summary>Why the member has failed, or null if it has not.</summary>
     public string? Failure { get; set; }
 
-    /// <summary>What keeps it from forming a cluster, or from taking part in one.</summary>
+    /// <summary>
+    /// What keeps the member from forming a cluster or from taking part in one, or null if nothing does.
+    /// </summary>
     public string? Problem { get; set; }
 
-    /// <summary>Why writes through it do not complete: its disk, its link or the quorum. It is null while they do.</summary>
+    /// <summary>
+    /// Why writes through this member do not complete: its disk, its link or the quorum. It is null while they do
+    /// complete.
+    /// </summary>
     public string? Stall { get; set; }
 
-    /// <summary>It lacks the present value of a key, and has found no copy.</summary>
+    /// <summary>Whether the member lacks the current value of some key, and has found no copy.</summary>
     public bool HasLostValues { get; set; }
 
-    /// <summary>Why it refuses puts for the sake of disks.</summary>
+    /// <summary>Why the member refuses puts for lack of disk space, or null if it does not.</summary>
     public string? SpaceRefusal { get; set; }
 
-    /// <summary>What an operator should mend, in whole sentences: a certificate that expires, backups that fail.</summary>
+    /// <summary>
+    /// What an operator should fix, in whole sentences, such as a certificate that expires or backups that fail.
+    /// </summary>
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
     /// <summary>The active alarms of the cluster, as applied here.</summary>
     public IReadOnlyList<ClusterAlarm> Alarms { get; set; } = [];
 
-    /// <summary>What may be lost: "You can lose any one datacenter."</summary>
+    /// <summary>Which failures the cluster survives, as a text such as "You can lose any one datacenter."</summary>
     public string Placement { get; set; } = "";
 
-    /// <summary>"majority" or "two-datacenters".</summary>
+    /// <summary>The cluster's placement goal, which is "majority" or "two-datacenters".</summary>
     public string PlacementGoal { get; set; } = "";
 
-    /// <summary>On the leader: what the autopilot does now, and why.</summary>
+    /// <summary>What the autopilot is doing now, and why. Only the leader reports it.</summary>
     public string? Autopilot { get; set; }
 
-    /// <summary>On the leader: the member that would take over from it. 0: no quorum would be left, or that is not measured yet.</summary>
+    /// <summary>
+    /// The id of the member that would take over from the leader. Only the leader reports it. It is 0 if no quorum
+    /// would be left, or if that is not measured yet.
+    /// </summary>
     public ulong SuccessorId { get; set; }
 
-    /// <summary>With a <see cref="SuccessorId"/>: how long writes would pause if the leader died in silence now.</summary>
+    /// <summary>
+    /// How long writes would pause if the leader died silently now. It is set only together with
+    /// <see cref="SuccessorId"/>.
+    /// </summary>
     public long FailoverMilliseconds { get; set; }
 
-    /// <summary>Each member of the configuration, this one too.</summary>
+    /// <summary>All members of the configuration, including this one.</summary>
     public IReadOnlyList<ClusterMember> Members { get; set; } = [];
 
-    /// <summary>For the dashboard and the doctor. Null in the response to the call of the status.</summary>
+    /// <summary>
+    /// The member's activity, for the dashboard and the doctor. It is null in the response to a status call.
+    /// </summary>
     public ActivityReport? Activity { get; set; }
 
-    /// <summary>For root only. Null unless the doctor has asked.</summary>
+    /// <summary>The part that only root may see. It is null unless the doctor has asked for it.</summary>
     public RootReport? Root { get; set; }
 }
 
-/// <summary>The state of another member, while it arrives.</summary>
-/// <param name="Bytes">What has arrived.</param>
-/// <param name="EstimatedBytes">About how much there is; 0: not known.</param>
+/// <summary>The progress of a snapshot that a member is receiving from another.</summary>
+/// <param name="Bytes">The bytes that have arrived.</param>
+/// <param name="EstimatedBytes">The estimated total size, or 0 if it is not known.</param>
 internal sealed record CopyReport(long Bytes, long EstimatedBytes);
 
 /// <summary>An active alarm.</summary>
 /// <param name="Kind">NOSPACE, CORRUPT, LOWDISK or LOSTWRITES.</param>
-/// <param name="MemberId">The member that it names.</param>
-/// <param name="Automatic">The member raised it, and it clears itself. Any other stays until a call disarms it.</param>
+/// <param name="MemberId">The id of the member that the alarm is about.</param>
+/// <param name="Automatic">True if Loom raised the alarm, and it clears itself. Any other alarm stays until a call
+/// disarms it.</param>
 internal sealed record ClusterAlarm(string Kind, ulong MemberId, bool Automatic = false);

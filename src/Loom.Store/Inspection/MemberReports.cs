@@ -4,12 +4,16 @@ using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>Makes the part of a report that each caller of the status may see. <see cref="MemberInspector"/> adds the rest.</summary>
+/// <summary>
+/// Builds the part of a member's report that every caller of the status may see. <see cref="MemberInspector"/> adds the
+/// rest.
+/// </summary>
 internal static class MemberReports
 {
-    /// <param name="status">The replica's.</param>
-    /// <param name="load">Of the last minute.</param>
-    /// <param name="port">Null: the member has no client port.</param>
+    /// <summary>Returns the report of a replica.</summary>
+    /// <param name="status">The replica's status.</param>
+    /// <param name="load">The replica's reads and writes in the last minute.</param>
+    /// <param name="port">The member's client port, or null if it has none.</param>
     public static MemberReport Of(LoomStatus status, LoadReport load, IClientPort? port)
     {
         (RaftNodeStatus raft, Configuration cluster) = (status.Raft, status.Configuration);

@@ -15,7 +15,7 @@ internal static class NodeVersion
             ?? "0.0.0";
         int commit = version.IndexOf('+', StringComparison.Ordinal);
 
-        // The commit is shortened: the whole hash makes every line of status wrap.
+        // Shorten the commit hash, because the whole hash would make every line of the status wrap.
         return commit >= 0 && version.Length > commit + 10 ? version[..(commit + 10)] : version;
     }
 }

@@ -4,20 +4,22 @@ using Loom.Raft.Platform;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>Reads what the system says of this member's disk and process.</summary>
+/// <summary>Asks the operating system about this member's disk and process.</summary>
 internal sealed class OwnMachine(LoomOptions options)
 {
     private readonly string directory = Path.GetFullPath(options.DataDirectory);
     private readonly Lock gate = new();
     private Task<(DiskReport?, string?)>? reading;
 
-    /// <summary>The facts, or why there are none.</summary>
+    /// <summary>
+    /// Returns the report on the data directory's file system, or the reason why there is none, within a time limit.
+    /// </summary>
     public async Task<(DiskReport? Facts, string? Problem)> DiskAsync(TimeSpan limit, CancellationToken stop)
     {
         Task<(DiskReport?, string?)> read;
         lock (gate)
         {
-            // A file system that hangs keeps the thread. All examinations share that one.
+            // A hanging file system blocks the thread that asks. So all calls share one pending read.
             read = reading = reading is { IsCompleted: false } ? reading : Task.Run(ReadDisk, CancellationToken.None);
         }
 

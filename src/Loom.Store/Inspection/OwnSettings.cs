@@ -5,10 +5,10 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>The settings of this member as facts.</summary>
+/// <summary>Reports this member's options, for the doctor.</summary>
 internal static class OwnSettings
 {
-    /// <summary>Every option by its name, but for secrets.</summary>
+    /// <summary>Returns the value of every option by its name, except for secrets.</summary>
     public static SortedDictionary<string, string> Of(LoomOptions options)
     {
         SortedDictionary<string, string> settings = new(StringComparer.Ordinal);
@@ -17,13 +17,13 @@ internal static class OwnSettings
             settings.Add(row.Entry.Name, row.Report(options));
         }
 
-        // Members compare the quota that is in force: 0 stands for a number.
+        // Report the effective quota, so that members can be compared. The option's 0 stands for the default size.
         settings[nameof(options.QuotaBytes)] =
             options.EffectiveQuotaBytes == 0 ? "no limit" : OptionText.Count(options.EffectiveQuotaBytes);
         return settings;
     }
 
-    /// <summary>The addresses of the peer port that other machines reach without a certificate.</summary>
+    /// <summary>Returns the URLs of the peer port that other machines can reach without a certificate.</summary>
     public static IReadOnlyList<string> OpenPeerUrls(LoomOptions options, LoomStatus status)
     {
         if (options.PeerTls is { } tls && TlsCheck.AsksForCertificate(tls))
@@ -31,7 +31,7 @@ internal static class OwnSettings
             return [];
         }
 
-        // A member that is alone opens no peer port unless it is told to.
+        // A single member opens no peer port unless its options name one.
         IReadOnlyList<string> listening =
             options.ListenPeerUrls.Count > 0 || status.Configuration.Members.Count <= 1
                 ? options.ListenPeerUrls

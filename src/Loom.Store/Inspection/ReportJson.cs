@@ -7,7 +7,9 @@ using Loom.Raft;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>The reports as JSON: between members, to the command line, and in its output.</summary>
+/// <summary>
+/// Serializes reports as JSON. The same form is used between members, for the command line, and in that tool's output.
+/// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     Converters = [typeof(HexadecimalId)],
@@ -20,14 +22,16 @@ internal sealed partial class ReportJson : JsonSerializerContext
     public static byte[] Write(MemberReport report) =>
         JsonSerializer.SerializeToUtf8Bytes(report, Default.MemberReport);
 
-    /// <summary>Null: the text is no report.</summary>
+    /// <summary>Parses a report. Returns null if the text is not one.</summary>
     public static MemberReport? Read(string text) => Read(Encoding.UTF8.GetBytes(text), Default.MemberReport);
 
-    /// <summary>Null: the member did not respond, or not with a report.</summary>
+    /// <summary>
+    /// Returns the report in a member's response, or null if the member did not respond, or sent something else.
+    /// </summary>
     public static MemberReport? Read(MemberResponse response) =>
         response.Problem is null ? Read(response.Bytes.Span, Default.MemberReport) : null;
 
-    /// <summary>Null: the bytes are not of this form.</summary>
+    /// <summary>Deserializes JSON. Returns null if the bytes are not valid JSON for this type.</summary>
     public static T? Read<T>(ReadOnlySpan<byte> bytes, JsonTypeInfo<T> form)
         where T : class
     {
@@ -42,7 +46,9 @@ internal sealed partial class ReportJson : JsonSerializerContext
     }
 }
 
-/// <summary>Ids are text, as people see them. JavaScript and jq would round a number of 64 bits.</summary>
+/// <summary>
+/// Writes ids as hexadecimal strings, the form in which people see them. JavaScript and jq would round a 64-bit number.
+/// </summary>
 internal sealed class HexadecimalId : JsonConverter<ulong>
 {
     public override ulong Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -3,18 +3,22 @@ using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>The part of a <see cref="MemberReport"/> that only root may see: paths, settings, certificates and probes.</summary>
+/// <summary>
+/// The part of a <see cref="MemberReport"/> that only root may see: paths, settings, certificates and probes.
+/// </summary>
 internal sealed record RootReport
 {
-    /// <summary>By this member's own clock.</summary>
+    /// <summary>When the report was made, by this member's own clock.</summary>
     public DateTimeOffset Time { get; set; }
 
     public long CheckpointIndex { get; set; }
 
-    /// <summary>Of keys, with their history.</summary>
+    /// <summary>The number of versions of keys that the member keeps, including their history.</summary>
     public long Versions { get; set; }
 
-    /// <summary>How many of the bytes in use are history, which gives way to the quota by itself.</summary>
+    /// <summary>
+    /// How many of the bytes in use are history, which Loom drops by itself when the quota needs the space.
+    /// </summary>
     public long HistoryBytes { get; set; }
 
     public int Leases { get; set; }
@@ -22,27 +26,36 @@ internal sealed record RootReport
     /// <summary>How much of the limit of leases is used. At 1, puts with a time to live are refused.</summary>
     public double LeaseShare { get; set; }
 
-    /// <summary>Null: this member has no data yet, and cannot tell.</summary>
+    /// <summary>Whether authentication is enabled, or null if this member has no data yet and cannot tell.</summary>
     public bool? UsersEnabled { get; set; }
 
-    /// <summary>The entry at which its data was found to differ from that of others; 0: none.</summary>
+    /// <summary>
+    /// The log index at which this member's data was found to differ from that of others, or 0 if it was not.
+    /// </summary>
     public long DiffersAt { get; set; }
 
-    /// <summary>Null: the file system did not respond; <see cref="DiskProblem"/> says why.</summary>
+    /// <summary>
+    /// The report on the data directory's file system. It is null if that did not respond, and
+    /// <see cref="DiskProblem"/> then says why.
+    /// </summary>
     public DiskReport? Disk { get; set; }
 
     public string? DiskProblem { get; set; }
 
-    /// <summary>Damaged records that the member has repaired.</summary>
+    /// <summary>The number of damaged records that the member has repaired.</summary>
     public long RepairedRecords { get; set; }
 
-    /// <summary>Names the keys whose values are damaged, and have no good copy. Null: none.</summary>
+    /// <summary>
+    /// A text that names the keys whose current values are damaged and have no good copy, or null if there are none.
+    /// </summary>
     public string? LostValues { get; set; }
 
-    /// <summary>The same for values that later writes have replaced or deleted.</summary>
+    /// <summary>
+    /// A text that names the old versions of keys that are damaged and have no good copy, or null if there are none.
+    /// </summary>
     public string? LostHistory { get; set; }
 
-    /// <summary>A member that was not reached may have a good copy of them.</summary>
+    /// <summary>Whether a member that did not respond may still have a good copy of the lost values.</summary>
     public bool CopiesMayBeLeft { get; set; }
 
     /// <summary>How many recent flushes of the log <see cref="FlushMilliseconds"/> is the median of.</summary>
@@ -50,75 +63,87 @@ internal sealed record RootReport
 
     public double FlushMilliseconds { get; set; }
 
-    /// <summary>The member's stall is one of its own disk, so it is worth naming also while there is no leader.</summary>
+    /// <summary>
+    /// Whether the member's writes are stalled by its own disk. Such a stall is worth reporting even while there is no
+    /// leader.
+    /// </summary>
     public bool IsDiskStalled { get; set; }
 
     public ProcessReport Process { get; set; } = new();
 
-    /// <summary>Of the last minute.</summary>
+    /// <summary>The member's reads and writes in the last minute.</summary>
     public LoadReport Load { get; set; }
 
-    /// <summary>The source of most writes through this member, if it sends 1,000 a second or more. Otherwise it is null.</summary>
+    /// <summary>
+    /// The source of the most writes through this member, if it may be flooding the cluster. That takes 100 writes a
+    /// second from a user, or 1,000 from a caller without a name. Otherwise it is null.
+    /// </summary>
     public Tracing.WriterReport? TopWriter { get; set; }
 
-    /// <summary>The revision that the cluster has asked to erase, while this member has not finished. Otherwise it is 0.</summary>
+    /// <summary>
+    /// The revision up to which the cluster has asked to erase, or 0 if this member has no erase to finish.
+    /// </summary>
     public long PendingErase { get; set; }
 
-    /// <summary>A caller has read a backup from this member in the last week, as a script of the operator would.</summary>
+    /// <summary>
+    /// Whether a caller has read a backup from this member in the last week, as an operator's backup script would.
+    /// </summary>
     public bool GaveBackup { get; set; }
 
-    /// <summary>One for each other member.</summary>
+    /// <summary>The links from this member to each other member.</summary>
     public IReadOnlyList<LinkReport> Links { get; set; } = [];
 
-    /// <summary>The next committed write needs a value that has no copy.</summary>
+    /// <summary>
+    /// Whether the next committed write cannot be applied, because it needs a damaged value that has no copy.
+    /// </summary>
     public bool ApplyLacksValue { get; set; }
 
-    /// <summary>The member knows no date of the cluster, so its workers wait.</summary>
+    /// <summary>Whether the member does not know the cluster's agreed date, so that its job workers wait.</summary>
     public bool LacksDate { get; set; }
 
-    /// <summary>Of the observers that it feeds.</summary>
+    /// <summary>The clocks of the observers that this member feeds, for those that are furthest off.</summary>
     public IReadOnlyList<ObserverClockReport> ObserverClocks { get; set; } = [];
 
-    /// <summary>Those of them that had writes which the cluster has lost.</summary>
+    /// <summary>The observers of this member that had writes which the cluster has lost.</summary>
     public IReadOnlyList<NewerObserver> NewerObservers { get; set; } = [];
 
-    /// <summary>Of the peer port.</summary>
+    /// <summary>The certificates of the peer port.</summary>
     public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
 
-    /// <summary>Addresses of the peer port that other machines reach without a certificate.</summary>
+    /// <summary>The URLs of the peer port that other machines can reach without a certificate.</summary>
     public IReadOnlyList<string> OpenPeerUrls { get; set; } = [];
 
-    /// <summary>An import from etcd has begun, and has not finished.</summary>
+    /// <summary>Whether an import from etcd has started and not finished.</summary>
     public bool IsImporting { get; set; }
 
-    /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
+    /// <summary>Why the scheduled backups fail, or null if they work or none are scheduled.</summary>
     public string? BackupProblem { get; set; }
 
-    /// <summary>When the newest scheduled backup began. Null: there is none.</summary>
+    /// <summary>When the newest scheduled backup started, or null if there is none.</summary>
     public DateTimeOffset? LastBackup { get; set; }
 
-    /// <summary>That backup holds no key.</summary>
+    /// <summary>Whether the newest scheduled backup holds no key.</summary>
     public bool IsLastBackupEmpty { get; set; }
 
     public double ElectionTimeoutMilliseconds { get; set; }
 
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
 
-    /// <summary>By the names of <c>LoomOptions</c>.</summary>
+    /// <summary>The values of the member's options, by their names in <c>LoomOptions</c>.</summary>
     public SortedDictionary<string, string> Settings { get; set; } = [];
 
-    /// <summary>Null: it has no client port.</summary>
+    /// <summary>The report on the client port, or null if the member has none.</summary>
     public PortReport? Port { get; set; }
 }
 
 /// <summary>What a member knows of its client port.</summary>
 internal sealed record PortReport
 {
-    /// <summary>Addresses that other machines reach without a certificate.</summary>
+    /// <summary>The URLs of the client port that other machines can reach without a certificate.</summary>
     public IReadOnlyList<string> OpenUrls { get; set; } = [];
 
     public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
 
-    /// <summary>By the names of the flags.</summary>
+    /// <summary>The settings of the client port, by the names of their flags.</summary>
     public SortedDictionary<string, string> Settings { get; set; } = [];
 }

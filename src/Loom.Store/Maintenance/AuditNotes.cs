@@ -4,16 +4,21 @@ using Loom.Store.Commands;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Gets notes for the audit feed into the log. A backup must work without a quorum, so a note never stops its act. One
-/// that cannot be committed in time waits here, in memory, and is proposed again. So a note may appear twice.
+/// Proposes notes for the audit feed, which record actions that change no state, such as reading a backup.
 /// </summary>
+/// <remarks>
+/// A backup must work without a quorum, so a note never blocks its action. A note that cannot be committed in time is
+/// queued in memory and proposed again, and may therefore appear twice.
+/// </remarks>
 internal sealed class AuditNotes(
     IRaftNode node,
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
     TimeProvider time
 )
 {
-    /// <summary>Further notes are dropped. The member's events still have their acts.</summary>
+    /// <summary>
+    /// The maximum length of the queue. Further notes are dropped, but the member's events still record their actions.
+    /// </summary>
     private const int MostWaiting = 256;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -21,10 +26,12 @@ internal sealed class AuditNotes(
     private readonly Lock gate = new();
     private readonly Queue<AuditNoteCommand> waiting = [];
 
-    /// <summary>Ends with the proposal that is under way.</summary>
+    /// <summary>A task that completes when no retry is under way.</summary>
     public Task UnderWay { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Returns when the note is committed, or waits here. Any thread.</summary>
+    /// <summary>
+    /// Proposes a note, and returns when it is committed or queued for a retry. Any thread may call it.
+    /// </summary>
     public async Task AddAsync(AuditNoteCommand note, CancellationToken cancellationToken)
     {
         using CancellationTokenSource timeout = new(Timeout, time);
@@ -44,7 +51,7 @@ internal sealed class AuditNotes(
         }
     }
 
-    /// <summary>Proposes the oldest note that waits.</summary>
+    /// <summary>Retries the oldest queued note, if there is a leader and no other retry is under way.</summary>
     public void Tick(RaftNodeStatus raft, CancellationToken stop)
     {
         AuditNoteCommand? next;

@@ -1,13 +1,13 @@
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Decides at which revision the leader compacts, as the setting "history" says. The ages come from the replicated state
-/// (T7), so neither a restart nor a new leader delays it.
+/// Decides when and at which revision the leader compacts the history, following the setting "history". The ages of
+/// revisions come from the replicated state (rule T7), so neither a restart nor a new leader delays a compaction.
 /// </summary>
 /// <remarks>
-/// By age, it waits until the history is a tenth older than its period, or an hour. By count, it drops all but the newest
-/// revisions every five minutes, and sooner when 100,000 more have come together. Millions that are dropped at once would
-/// hold up the clients that write meanwhile.
+/// With a period, it waits until the oldest history exceeds the period by a tenth, but at most by an hour. With a
+/// count, it drops all but the newest revisions every five minutes, and sooner once 100,000 more have accumulated.
+/// Dropping millions at once would stall the clients that write meanwhile.
 /// </remarks>
 internal sealed class AutoCompaction
 {
@@ -18,12 +18,13 @@ internal sealed class AutoCompaction
 
     private long? triedAt;
 
-    /// <summary>Returns the revision to compact at now, or 0.</summary>
-    /// <param name="now">Monotonic milliseconds.</param>
-    /// <param name="kept">The setting.</param>
+    /// <summary>Returns the revision to compact at now, or 0 if no compaction is due.</summary>
+    /// <param name="now">The monotonic time, in milliseconds.</param>
+    /// <param name="kept">How much history the setting keeps.</param>
     /// <param name="revision">The newest revision.</param>
-    /// <param name="compacted">The oldest one.</param>
-    /// <param name="revisionOfAge">Gives the newest revision that is at least so many milliseconds old, or 0.</param>
+    /// <param name="compacted">The revision of the last compaction.</param>
+    /// <param name="revisionOfAge">Returns the newest revision that is at least this many milliseconds old, or
+    /// 0.</param>
     public long Tick(
         long now,
         (TimeSpan Period, long Revisions) kept,
@@ -40,7 +41,7 @@ internal sealed class AutoCompaction
         long oldest = Math.Max(0, compacted);
         bool isFarBeyond = kept.Revisions > 0 && revision - kept.Revisions - oldest >= MostBeyond;
 
-        // A try that has failed, or that a subscription has held back, is repeated after a pause.
+        // An attempt that has failed, or that a subscription has held back, is retried only after a pause.
         long pause = period > 0 || isFarBeyond ? slack / 10 : slack;
         if ((period == 0 && kept.Revisions == 0) || now - triedAt < pause)
         {

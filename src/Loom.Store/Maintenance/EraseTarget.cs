@@ -5,13 +5,18 @@ using Loom.Store.State;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>Chooses the revision of an erase, so that nothing stays which its caller takes for gone (S11).</summary>
+/// <summary>
+/// Chooses the revision at which an erase compacts, so that nothing remains which its caller believes to be gone
+/// (rule S11).
+/// </summary>
 internal static class EraseTarget
 {
-    /// <summary>This key has the date of the last erase.</summary>
+    /// <summary>The key that stores the date of the last erase.</summary>
     public const string DateKey = "loom/erased";
 
-    /// <summary>Returns the revision to compact at. It walks all live keys in memory, and may read from the disk.</summary>
+    /// <summary>
+    /// Returns the revision to compact at. It walks all live keys in memory, and may read from the disk.
+    /// </summary>
     /// <param name="state">The state of this replica.</param>
     /// <param name="asked">The revision that the caller has named, or 0 for the current one.</param>
     /// <param name="mark">The revision of the erase's own write, which deletes nothing.</param>

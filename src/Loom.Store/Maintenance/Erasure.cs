@@ -7,26 +7,26 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Removes compacted values from the files of this replica when the replicated state asks for it (S11).
+/// Removes compacted values from the files of this replica when the replicated state asks for it (rule S11).
 /// </summary>
 /// <remarks>
 /// A compaction only makes old values unreachable. Their bytes stay in the record files and in the log until that space
-/// is needed. An erase rewrites both. Because the request is part of the state, a replica that was down catches up on it
-/// by itself, and one that is stopped in the middle begins again.
+/// is needed. An erase rewrites both. Because the request is part of the state, a replica that was down catches up on
+/// it by itself, and one that is stopped in the middle starts again.
 /// </remarks>
 internal sealed class Erasure(IRaftNode node, LoomStateMachine machine, ILogger logger)
 {
     private long target;
     private Task? log;
 
-    /// <summary>Up to which revision this replica has finished erasing. Any thread.</summary>
+    /// <summary>The revision up to which this replica has finished erasing. Any thread may read it.</summary>
     public long ErasedRevision
     {
         get => Math.Max(Volatile.Read(ref field), machine.Directory.ErasedRevision);
         private set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Call it regularly, from one thread.</summary>
+    /// <summary>Starts, continues or finishes an erase. Call it regularly, from one thread.</summary>
     public void Tick()
     {
         StateGeneration state = machine.Current;

@@ -9,15 +9,16 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Drops the oldest history before a write fails for the quota, or this process for its memory (S10).
-/// <see cref="HistoryBudget"/> says how much. It is an ordinary compaction, so members with different limits still agree.
+/// Drops the oldest history before a write fails because of the quota, or this process runs out of memory (rule S10).
+/// <see cref="HistoryBudget"/> computes how much. It proposes an ordinary compaction, so members with different limits
+/// still have the same state.
 /// </summary>
-/// <param name="machine">The state.</param>
-/// <param name="settings">Have the quota.</param>
-/// <param name="propose">Proposes a compaction.</param>
+/// <param name="machine">The state machine of this replica.</param>
+/// <param name="settings">Gives the current quota.</param>
+/// <param name="propose">Proposes a command to the cluster.</param>
 /// <param name="catchUp">Waits until this member has all that is committed.</param>
-/// <param name="date">The agreed date in milliseconds since 1970, or 0.</param>
-/// <param name="log">Told once an hour at most.</param>
+/// <param name="date">Returns the cluster's agreed date in milliseconds since 1970, or 0 if it is not known.</param>
+/// <param name="log">Gets a warning when history is dropped, at most once an hour.</param>
 internal sealed class HistoryRoom(
     LoomStateMachine machine,
     LiveSettings settings,
@@ -27,23 +28,33 @@ internal sealed class HistoryRoom(
     ILogger log
 )
 {
-    /// <summary>Clients need the last minutes to read in pages, or to resume a watch. Those go only if a write would fail.</summary>
+    /// <summary>
+    /// History younger than this is dropped for the quota only if a write would otherwise fail. Clients need it for
+    /// paged reads, and to resume a watch.
+    /// </summary>
     private const long LastResortMilliseconds = 3 * 60_000;
 
     private const long LogAgainMilliseconds = 60 * 60_000;
 
-    /// <summary>The share of the process's memory for the index. The rest is for records, requests and the garbage collector.</summary>
+    /// <summary>
+    /// The share of the process's memory that the index may take. The rest is for records, requests and the garbage
+    /// collector.
+    /// </summary>
     private const double IndexShareOfMemory = 0.3;
 
     /// <summary>
-    /// Above this share even the history of the last hour goes. If the live keys alone exceed it, the member refuses puts,
-    /// so that it can still start again, and delete them. A start needs about twice the memory of the index.
+    /// The share of the memory above which even the history of the last hour is dropped. If the live keys alone exceed
+    /// it, the member refuses puts, so that it can still restart and delete them. A start needs about twice the memory
+    /// of the index.
     /// </summary>
     private const double LargestShareOfMemory = 0.4;
 
     private const long UndoMilliseconds = 60 * 60_000;
 
-    /// <summary>What a version takes beside the slabs of the index: in its tree, its table and the list of what expires.</summary>
+    /// <summary>
+    /// The bytes that a version takes outside the slabs of the index: in the tree, the hash table and the list of what
+    /// expires.
+    /// </summary>
     private const int VersionBytes = 60;
 
     private readonly Lock gate = new();
@@ -51,7 +62,7 @@ internal sealed class HistoryRoom(
     private long mostVersions = 1;
     private long loggedAt;
 
-    /// <summary>Ends with what is under way.</summary>
+    /// <summary>A task that completes when no compaction of this class is under way.</summary>
     public Task UnderWay
     {
         get
@@ -66,28 +77,37 @@ internal sealed class HistoryRoom(
     /// <summary>The memory that this process may use.</summary>
     public static long MemoryBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>The live keys alone are about to exceed the memory, so no compaction helps. Any thread.</summary>
+    /// <summary>
+    /// Whether the live keys alone are about to exceed the memory, so that no compaction can help. Any thread may read
+    /// it.
+    /// </summary>
     public bool LacksMemory
     {
         get => Volatile.Read(ref field);
         private set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Slabs never shrink, so their size is that for the most versions so far.</summary>
+    /// <summary>
+    /// The estimated memory of one version. Slabs never shrink, so their size is divided by the highest number of
+    /// versions so far.
+    /// </summary>
     private double BytesOfVersion => ((double)machine.Current.Index.SlabBytes / mostVersions) + VersionBytes;
 
     private long QuotaBytes => settings.Now.EffectiveQuotaBytes;
 
     private HistoryBudget Budget => new(QuotaBytes, machine.Current.Sizes.InUseBytes, machine.Current.HistoryBytes);
 
-    /// <summary>Whether so many more bytes stay below the quota. Any thread.</summary>
+    /// <summary>
+    /// Returns whether the data would stay below the quota with this many more bytes. Any thread may call it.
+    /// </summary>
     public bool Fits(long bytes) =>
         QuotaBytes is var quota && (quota <= 0 || machine.Current.Sizes.InUseBytes + bytes < quota);
 
-    /// <summary>Begins a step if one is due. One thread.</summary>
-    /// <param name="raft">This member. Each watches its own memory, but an observer must not cost the cluster its history.</param>
-    /// <param name="leads">Only the leader acts early for the quota.</param>
-    /// <param name="stop">Ends the work.</param>
+    /// <summary>Starts a compaction if the memory or the quota needs one. Call it from one thread.</summary>
+    /// <param name="raft">The status of this replica. Each member compacts for its own memory. An observer does not,
+    /// because it must not cost the cluster its history.</param>
+    /// <param name="leads">Whether this member leads. Only the leader compacts before the quota is reached.</param>
+    /// <param name="stop">Cancels the work.</param>
     public void Tick(RaftNodeStatus raft, bool leads, CancellationToken stop)
     {
         StateGeneration state = machine.Current;
@@ -99,7 +119,7 @@ internal sealed class HistoryRoom(
         }
         else if (leads && state.Alarms.Has(AlarmKind.NoSpace))
         {
-            // The alarm refuses the puts that would ask for room.
+            // The alarm refuses the puts that would otherwise trigger a compaction, so the leader must start it.
             _ = MakeRoomAsync(QuotaBytes - SpaceTask.ClearBelow(QuotaBytes), stop);
         }
         else if (!Fits(0))
@@ -112,7 +132,10 @@ internal sealed class HistoryRoom(
         }
     }
 
-    /// <summary>Drops what a write needs, once for all who ask. It ends at once if that cannot help. Any thread.</summary>
+    /// <summary>
+    /// Drops as much history as a write needs to fit into the quota. Concurrent callers share one compaction. It
+    /// completes at once if dropping history cannot help. Any thread may call it.
+    /// </summary>
     public Task MakeRoomAsync(long writeBytes, CancellationToken stop) =>
         Begin(() => RevisionThatDrops(Budget.BytesToFit(writeBytes), 0), "the quota", stop);
 
@@ -121,7 +144,7 @@ internal sealed class HistoryRoom(
         long wanted = RevisionThatDrops(Budget.ExcessBytes, 0);
         long old = wanted == 0 ? 0 : machine.ReadTimes(times => times.RevisionAt(date() - LastResortMilliseconds));
 
-        // Less than a whole step would be followed by a compaction at each look.
+        // Drop a whole step or nothing. A smaller one would be followed by another compaction at each check.
         return old >= wanted ? wanted : 0;
     }
 
@@ -130,7 +153,8 @@ internal sealed class HistoryRoom(
         StateGeneration state = machine.Current;
         long wanted = RevisionToFit(IndexShareOfMemory);
 
-        // A large delete doubles the number of versions. It must not push out its own undo before the memory is really short.
+        // A large delete doubles the number of versions. The history that can revert it must stay until the memory is
+        // really short.
         long old = wanted == 0 ? 0 : machine.ReadTimes(times => times.RevisionAt(date() - UndoMilliseconds));
         return old >= wanted ? wanted : RevisionToFit(LargestShareOfMemory);
 
@@ -144,7 +168,10 @@ internal sealed class HistoryRoom(
         }
     }
 
-    /// <summary>Returns 0 if nothing is to be dropped.</summary>
+    /// <summary>
+    /// Returns the revision at which a compaction drops this many bytes or versions, or 0 if nothing needs to be
+    /// dropped.
+    /// </summary>
     private long RevisionThatDrops(long bytes, long versions)
     {
         long revision = bytes > 0 || versions > 0 ? machine.RevisionThatDrops(bytes, versions) : 0;
@@ -168,7 +195,7 @@ internal sealed class HistoryRoom(
     {
         try
         {
-            // A member that lags may go by a quota that was raised since, or by a state that has shrunk.
+            // A member that lags may know an old quota that was raised since, or an old state that has shrunk since.
             await catchUp(stop).ConfigureAwait(false);
             if (revision() is > 0 and long to)
             {

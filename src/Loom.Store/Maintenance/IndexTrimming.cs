@@ -5,12 +5,12 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Frees the memory of compacted keys. It begins when a compaction is applied, and goes on in small steps until nothing
-/// is left.
+/// Frees the memory of compacted versions in the key index, in the background. It starts when a compaction is applied,
+/// and continues in small steps until nothing is left.
 /// </summary>
 internal sealed class IndexTrimming : IAsyncDisposable
 {
-    /// <summary>Keys that one step trims at most.</summary>
+    /// <summary>The maximum number of keys that one step trims.</summary>
     public const int StepKeys = 1024;
 
     private readonly LoomStateMachine machine;
@@ -37,8 +37,8 @@ internal sealed class IndexTrimming : IAsyncDisposable
     }
 
     /// <summary>
-    /// Called on the applier's thread, or on that of a reader of a snapshot: it only signals. One signal is enough,
-    /// because the loop runs until nothing is left.
+    /// Wakes the trimming loop. It does no more, because it runs on the applier's thread or on that of a snapshot's
+    /// reader. One pending signal is enough, because the loop runs until nothing is left.
     /// </summary>
     private void Signal()
     {
@@ -63,7 +63,8 @@ internal sealed class IndexTrimming : IAsyncDisposable
             }
         }
         catch (OperationCanceledException) { }
-        // Whatever the error is, closing must go on to the node. The applier trims as well, and meets the same error.
+        // Catch every error, so that closing still reaches the node. The applier trims too, and will meet the same
+        // error.
         catch (Exception exception)
         {
             log.LogCritical(

@@ -4,19 +4,22 @@ using Loom.Raft.Consensus;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Cluster time as well as this member can tell it, for responses only: nothing ends by it. The leader knows it (T5).
-/// Another member knows the last stamp in its log, and adds the time since it first saw it, while it hears a leader; so
-/// it may be ahead by what the leader did not count, and behind by a quarter of a second.
+/// Estimates the current cluster time on this member. The estimate is only for responses, and no lease expires by it.
 /// </summary>
+/// <remarks>
+/// The leader knows the cluster time (rule T5). Another member takes the last timestamp in its log and, while it hears
+/// a leader, adds the time since it first saw that stamp. So it may be ahead by the time that the leader did not count,
+/// and behind by a quarter of a second.
+/// </remarks>
 internal sealed class LeaseClock
 {
     private readonly Lock gate = new();
     private long stamp = -1;
     private long seenAt;
 
-    /// <param name="now">Monotonic, in milliseconds.</param>
+    /// <summary>Returns the estimated cluster time, in nanoseconds.</summary>
+    /// <param name="now">The monotonic time, in milliseconds.</param>
     /// <param name="raft">The replica's status.</param>
-    /// <returns>Cluster time in ns.</returns>
     public long Read(long now, RaftNodeStatus raft)
     {
         lock (gate)

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Carries out what <see cref="LeaseTask"/> says, one proposal at a time, so that a cluster without a quorum is not
-/// flooded; and tells the time for responses.
+/// Proposes the expiry of leases when <see cref="LeaseTask"/> asks for it, and estimates the cluster time for
+/// responses. It has only one proposal under way at a time, so that it does not flood a cluster without a quorum.
 /// </summary>
 internal sealed class LeaseExpiry(
     LoomStateMachine machine,
@@ -19,7 +19,7 @@ internal sealed class LeaseExpiry(
 {
     private const long RetryMilliseconds = 1000;
 
-    // An entry takes a round trip, so each is as full as it may be: 100,000 leases take 98.
+    // Each entry costs a round trip, so each is as full as allowed. Then 100,000 leases take 98 entries.
     private const int LeasesPerEntry = CommandLimits.MaxLeases;
     private const int KeysPerEntry = 10_000;
 
@@ -28,15 +28,15 @@ internal sealed class LeaseExpiry(
     private Task underWay = Task.CompletedTask;
     private long retryAt;
 
-    /// <summary>Ends with the proposal that is under way.</summary>
+    /// <summary>A task that completes when no proposal is under way.</summary>
     public Task UnderWay => underWay;
 
-    /// <summary>Cluster time as well as this member can tell it, ns. Any thread.</summary>
+    /// <summary>Returns this member's estimate of the cluster time, in nanoseconds. Any thread may call it.</summary>
     public long ClusterTime(long now, RaftNodeStatus raft) => clock.Read(now, raft);
 
     public void Tick(long now, RaftNodeStatus raft, bool leads, CancellationToken stop)
     {
-        // Those who do not lead keep their clock by it.
+        // Read the clock at each tick, so that a follower notes when it first saw the newest stamp.
         _ = clock.Read(now, raft);
         LeaseOrder order = task.Tick(
             now,
@@ -64,9 +64,10 @@ internal sealed class LeaseExpiry(
     }
 
     /// <summary>
-    /// Goes on at once while more are due: a lease waits behind all that were due before it. Whether they are due is
-    /// decided where the entry is applied (T5): one whose renewal went into the log before lives on. An entry that ends
-    /// none may have met another leader, so the next look decides then.
+    /// Proposes the expiry of leases, and continues at once while more are due, because each lease waits behind all
+    /// that were due before it. Apply decides whether a lease really expires (rule T5), so one whose renewal entered
+    /// the log first survives. An entry that expires no lease may have reached another leader, so the loop then stops
+    /// until the next tick.
     /// </summary>
     private async Task ExpireAsync(RaftNodeStatus raft, List<long> due, long now, CancellationToken stop)
     {

@@ -2,48 +2,57 @@ using Loom.Store.Commands;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>What <see cref="LeaseTask"/> looks at.</summary>
+/// <summary>The inputs from which <see cref="LeaseTask"/> decides.</summary>
 internal readonly record struct LeaseView
 {
-    /// <summary>This member leads, as far as it knows; another may have taken over.</summary>
+    /// <summary>Whether this member leads, as far as it knows. Another member may have taken over.</summary>
     public required bool Leads { get; init; }
 
     public required long Term { get; init; }
 
-    /// <summary>What an entry appended now would be stamped with, ns (T5).</summary>
+    /// <summary>
+    /// The cluster time with which an entry would be stamped if it were appended now, in nanoseconds (rule T5).
+    /// </summary>
     public required long LogTime { get; init; }
 
-    /// <summary>Stamp of the last entry that was applied here.</summary>
+    /// <summary>The cluster time of the last entry that this member has applied, in nanoseconds.</summary>
     public required long AppliedTime { get; init; }
 
-    /// <summary>When the next lease is due, in cluster time; long.MaxValue: there is none, or it never ends.</summary>
+    /// <summary>
+    /// The cluster time at which the next lease expires, or <c>long.MaxValue</c> if no lease will ever expire.
+    /// </summary>
     public required long NextExpiry { get; init; }
 
-    /// <summary>There is a lease.</summary>
+    /// <summary>Whether any lease exists.</summary>
     public required bool Any { get; init; }
 }
 
-/// <summary>What follows from a look.</summary>
+/// <summary>What <see cref="LeaseTask"/> tells the leader to propose.</summary>
 internal enum LeaseOrder
 {
     Nothing,
 
-    /// <summary>Propose an <see cref="LeaseExpireCommand"/> of the leases that are due.</summary>
+    /// <summary>Propose a <see cref="LeaseExpireCommand"/> with the leases that are due.</summary>
     Expire,
 
-    /// <summary>Propose one of no lease.</summary>
+    /// <summary>
+    /// Propose a <see cref="LeaseExpireCommand"/> without leases, which only records the cluster time in the log.
+    /// </summary>
     Mark,
 }
 
 /// <summary>
-/// The leader's part in ending leases (T5): it says when; whether they end is decided where the entry is applied. It
-/// waits two heartbeats after it began to lead, so that renewals that were held up by the change come first. And while
-/// nothing is written it marks the time in the log: what is not in it is lost at the next change of leader, and the
-/// leases would live so much longer. It does so often enough that this is at most a tenth of what the next lease has
-/// left, but at most every second and at least every minute.
-/// A pure function of the times handed in (T1).
+/// Decides when the leader proposes the expiry of leases (rule T5). Whether a lease really expires is decided when the
+/// entry is applied. It reads no clock, and depends only on the times that it is given (rule T1).
 /// </summary>
-/// <param name="heartbeat">The interval of heartbeats.</param>
+/// <remarks>
+/// <para>A new leader first waits two heartbeats, so that renewals which the change of leader has delayed arrive
+/// first.</para>
+/// <para>While nothing is written, the leader also records the time in the log. Time that is not in the log is lost at
+/// the next change of leader, and the leases would live that much longer. The interval is a tenth of the time that the
+/// next lease has left, but between one second and one minute.</para>
+/// </remarks>
+/// <param name="heartbeat">The interval between two heartbeats.</param>
 internal sealed class LeaseTask(TimeSpan heartbeat)
 {
     private const long Second = 1_000_000_000;
@@ -53,8 +62,9 @@ internal sealed class LeaseTask(TimeSpan heartbeat)
     private long ledTerm = -1;
     private long ledSince;
 
-    /// <param name="now">Monotonic, in milliseconds.</param>
-    /// <param name="seen">As it is now.</param>
+    /// <summary>Returns what this member should propose now.</summary>
+    /// <param name="now">The monotonic time, in milliseconds.</param>
+    /// <param name="seen">The current state of the member and its leases.</param>
     public LeaseOrder Tick(long now, in LeaseView seen)
     {
         if (!seen.Leads)

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>Warns while the leases are near their limit: once an hour, and at once when the limit is reached.</summary>
+/// <summary>
+/// Logs a warning once an hour while the leases are near their limit, and at once when they reach it.
+/// </summary>
 internal sealed class LeaseWarning(ILogger log)
 {
     private const long AgainMilliseconds = 60 * 60_000;
@@ -12,8 +14,9 @@ internal sealed class LeaseWarning(ILogger log)
     private long nearAt = long.MinValue;
     private long reachedAt = long.MinValue;
 
-    /// <param name="now">Monotonic, in milliseconds.</param>
-    /// <param name="state">As it is now.</param>
+    /// <summary>Logs the warning if it is due.</summary>
+    /// <param name="now">The monotonic time, in milliseconds.</param>
+    /// <param name="state">The replica's current state.</param>
     public void Tick(long now, StateGeneration state)
     {
         double share = state.LeaseShare;

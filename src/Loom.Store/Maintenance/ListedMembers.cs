@@ -3,15 +3,21 @@ using Loom.Raft;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Compares the list of members that a start was given with the cluster that its data directory belongs to. The cluster
-/// counts, so a difference must be told: else a member that was once started with a wrong list stays alone in silence,
-/// whatever the list says now. Only the address of this member follows the list: the other members are told of it.
+/// Compares the list of members in a member's options with the cluster to which its data directory belongs.
 /// </summary>
+/// <remarks>
+/// The cluster's own configuration wins, so a difference must be logged. Otherwise a member that was once started with
+/// a wrong list would silently stay alone, whatever the list says now. Only this member's own address follows the list,
+/// and the other members are told about it.
+/// </remarks>
 internal static class ListedMembers
 {
     private const string Guide = "docs/operate/change-members.md";
 
-    /// <summary>One line for the log; null: they agree, or no list was given.</summary>
+    /// <summary>
+    /// Returns a line for the log that says how the list differs from the cluster, or null if they agree or no list was
+    /// given.
+    /// </summary>
     public static string? Contradiction(LoomOptions options, Configuration cluster)
     {
         if (options.InitialCluster.All(member => member.Name == options.Name) && cluster.Members.Count > 1)
@@ -19,7 +25,7 @@ internal static class ListedMembers
             return options.InitialCluster.Select(self => TakenAddress(self, cluster)).FirstOrDefault();
         }
 
-        // A member that joins reads the log from its beginning: the cluster that it knows is one of long ago.
+        // A joining member replays the log from its start, so a configuration that lacks it may be an old one.
         if (options.InitialCluster.Count == 0 || cluster.Members.All(member => member.Name != options.Name))
         {
             return null;
@@ -34,7 +40,7 @@ internal static class ListedMembers
                 .Order(StringComparer.Ordinal),
         ];
 
-        // While votes are lent, some members do not have the roles that they have in the list.
+        // While a standby votes in place of a failed voter, their roles rightly differ from those in the list.
         bool isVoteLent = cluster.Members.Any(member => member.Role == MemberRole.Suspended || member.IsStandIn);
         return listed.SequenceEqual(members)
             ? OneLine(
@@ -49,8 +55,9 @@ internal static class ListedMembers
     }
 
     /// <summary>
-    /// One line for the log if these options would form a cluster of one in an empty directory, and the cluster has other
-    /// members; else null. Only their calls prevent that (N6), and a cut network stops the calls.
+    /// Returns a warning for the log if the cluster has other members, but these options would form a cluster of one in
+    /// an empty directory. Otherwise it returns null. Only a call from the other members would prevent that second
+    /// cluster (rule N6), and a network partition stops such calls.
     /// </summary>
     public static string? FormsAlone(LoomOptions options, Configuration cluster) =>
         !options.JoinOnly && options.InitialCluster.Count <= 1 && cluster.Members.DistinctBy(m => m.Name).Count() > 1
@@ -58,7 +65,10 @@ internal static class ListedMembers
                 + "List all members (--initial-cluster, LoomOptions.InitialCluster), and set --initial-cluster-state existing (LoomOptions.JoinOnly)."
             : null;
 
-    /// <summary>A start without a list, which only says where this member is reached.</summary>
+    /// <summary>
+    /// Returns a warning if this member was started with the address of another member, and otherwise null. It is for a
+    /// start whose list has only this member.
+    /// </summary>
     private static string? TakenAddress(InitialMember self, Configuration cluster) =>
         cluster.Members.FirstOrDefault(other => other.Name != self.Name && other.PeerUrls.Any(self.PeerUrls.Contains))
             is { } taken

@@ -6,13 +6,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>The options that a member goes by: its own, unless the configuration in force has a setting (E13).</summary>
+/// <summary>
+/// Provides the options that a member currently uses. They are its own options, except where the cluster's
+/// configuration has a setting (rule E13).
+/// </summary>
 internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
 {
     private volatile Seen? seen;
     private bool hasCompared;
 
-    /// <summary>Any thread. Each put asks, so the texts are read once for each configuration.</summary>
+    /// <summary>
+    /// The options with the cluster's current settings applied. Any thread may read it. Each put does, so the settings
+    /// are parsed only once for each configuration.
+    /// </summary>
     public LoomOptions Now
     {
         get
@@ -28,18 +34,21 @@ internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
         }
     }
 
-    /// <summary>Warns of the options that the cluster overrules, once in the life of the process. One thread.</summary>
+    /// <summary>
+    /// Logs a warning about the options that the cluster's settings overrule, at most once for each process. Call it
+    /// from one thread.
+    /// </summary>
     public void Compare(MemberId self)
     {
-        // Only a configuration that pins this member counts. A list has no settings before the cluster forms, and a
-        // member that joins reads the log from its beginning.
+        // Wait for a configuration that names this member's data directory. Before the cluster forms there are no
+        // settings, and a joining member replays old configurations.
         Configuration cluster = node.Configuration;
         if (hasCompared || cluster.Find(self) is not { Incarnation: not 0 })
         {
             return;
         }
 
-        // A member that joins need not name a stricter goal: its list may be too short for that.
+        // A joining member need not name the cluster's stricter goal, because its list may be too short for that goal.
         string[] overruled =
         [
             .. SharedSetting

@@ -10,12 +10,17 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// What a replica does by time and not because of a call: looks at space, compacts, ends leases, and keeps the table of
-/// tokens. The decisions are <see cref="SpaceTask"/>'s, <see cref="AutoCompaction"/>'s and <see cref="LeaseTask"/>'s;
-/// this gives them a clock and a disk, four times a second, and proposes what they ask for: one proposal of each at a
-/// time, so that a cluster without a quorum is not flooded. A member that has nothing to do looks once a second.
-/// It is at the edge, beside the facade: nothing below it knows of timers or tasks (T2).
+/// Runs the periodic work of a replica, which no call triggers: it checks space, compacts history, expires leases and
+/// maintains the table of tokens.
 /// </summary>
+/// <remarks>
+/// <para><see cref="SpaceTask"/>, <see cref="AutoCompaction"/> and <see cref="LeaseTask"/> make the decisions. This
+/// loop gives them the time and the free disk space four times a second, or once a second on an idle member, and
+/// proposes what they ask for. Each has only one proposal under way at a time, so that a cluster without a quorum is
+/// not flooded.</para>
+/// <para>The timers and tasks are here, in the outermost layer, because the layers below must have none
+/// (rule T2).</para>
+/// </remarks>
 internal sealed class MaintenanceLoop : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
@@ -44,7 +49,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly Lock gate = new();
     private readonly CancellationTokenSource closing = new();
 
-    // Still asked for by calls that are under way when this has ended.
+    // A copy of the token, because calls that are under way may still need it after its source is disposed of.
     private readonly CancellationToken ending;
     private readonly Task looking;
     private Task spacing = Task.CompletedTask;
@@ -59,15 +64,20 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private volatile string? refusal;
     private long free = -1;
 
-    /// <param name="node">The replica.</param>
-    /// <param name="machine">Its state.</param>
-    /// <param name="options">Quota, watermark, retention.</param>
-    /// <param name="propose">Proposes a command, past the checks that these tasks feed.</param>
-    /// <param name="subscriptions">Reads the subscriptions, which may hold history back.</param>
-    /// <param name="freeBytes">Free bytes of the data directory's file system; null: there is none.</param>
-    /// <param name="date">The agreed date in milliseconds since 1970, or 0 while it is not known.</param>
+    /// <summary>Starts the loop.</summary>
+    /// <param name="node">The replica's Raft node.</param>
+    /// <param name="machine">The replica's state machine.</param>
+    /// <param name="options">The member's options, such as the quota, the minimum free disk space and the retention of
+    /// history.</param>
+    /// <param name="propose">Proposes a command, and bypasses the checks for which this loop supplies the data.</param>
+    /// <param name="subscriptions">Returns the subscriptions, which may keep history from being compacted.</param>
+    /// <param name="freeBytes">Returns the free bytes of the data directory's file system. It is null if the replica
+    /// has no disk.</param>
+    /// <param name="date">Returns the cluster's agreed date in milliseconds since 1970, or 0 while it is not
+    /// known.</param>
     /// <param name="time">The host's clock.</param>
-    /// <param name="log">Each change of what is refused, once.</param>
+    /// <param name="log">Gets one message each time that puts start or stop being refused, and the other events of this
+    /// work.</param>
     public MaintenanceLoop(
         IRaftNode node,
         LoomStateMachine machine,
@@ -99,21 +109,25 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         Notes = new AuditNotes(node, propose, time);
         ending = closing.Token;
 
-        // Tokens want six looks in their time to live.
+        // Even an idle member must check the tokens six times within their TTL.
         long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);
         looking = TickAsync(TimeSpan.FromTicks(quietTicks), ending);
     }
 
-    /// <summary>Acts for the audit feed, on their way to the log.</summary>
+    /// <summary>Proposes the notes for the audit feed, and retries those that could not be committed.</summary>
     public AuditNotes Notes { get; }
 
-    /// <summary>Most bytes of state; 0: no quota.</summary>
+    /// <summary>The current quota in bytes, or 0 if there is none.</summary>
     public long QuotaBytes => settings.Now.EffectiveQuotaBytes;
 
-    /// <summary>Free bytes of the data directory's file system at the last look; -1: not known.</summary>
+    /// <summary>
+    /// The free bytes of the data directory's file system at the last check, or -1 if they are not known.
+    /// </summary>
     public long FreeBytes => Volatile.Read(ref free);
 
-    /// <summary>Why puts are refused on this member for the sake of disks, or null. Any thread.</summary>
+    /// <summary>
+    /// Why this member refuses puts for lack of disk space, or null if it does not. Any thread may read it.
+    /// </summary>
     public string? Refusal => refusal;
 
     /// <inheritdoc cref="HistoryRoom.LacksMemory"/>
@@ -122,18 +136,20 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// <inheritdoc cref="Erasure.ErasedRevision"/>
     public long ErasedRevision => erasure.ErasedRevision;
 
-    /// <summary>Cluster time as well as this member can tell it, ns. Any thread.</summary>
+    /// <summary>This member's estimate of the cluster time, in nanoseconds. Any thread may read it.</summary>
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
 
-    /// <summary>Whether a put of this cost would pass the quota. Any thread.</summary>
+    /// <summary>Returns whether a put that adds this many bytes fits into the quota. Any thread may call it.</summary>
     public bool FitsQuota(long cost) => history.Fits(cost);
 
     /// <summary>
-    /// Whether a put of this cost passes the quota once history has made room. Any thread.
+    /// Drops old history until a put that adds this many bytes fits into the quota, and returns whether it then fits.
+    /// Any thread may call it.
     /// </summary>
     public async ValueTask<bool> MakeRoomAsync(long cost)
     {
-        // A step that is under way may be for a smaller write, and other writes may take its room.
+        // Repeat, because a compaction that is under way may be for a smaller write, and other writes may take the
+        // space that it frees.
         for (int steps = 0; steps < MaxRoomSteps && !FitsQuota(cost); steps++)
         {
             await history.MakeRoomAsync(cost, ending).ConfigureAwait(false);
@@ -143,10 +159,11 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     }
 
     /// <summary>
-    /// A put was refused by the quota: the alarm is raised for this member, once for all who ask; unless it would clear
-    /// itself at once, because only this put is too large for what is left.
-    /// Completes when it is raised, or cannot be for now.
+    /// Raises the NOSPACE alarm for this member, after the quota has refused a put. Concurrent callers share one
+    /// proposal. No alarm is raised if it would clear at once, because only this put is too large for the space that is
+    /// left.
     /// </summary>
+    /// <returns>A task that completes when the alarm is raised, or cannot be raised for now.</returns>
     public Task RaiseQuotaAlarmAsync()
     {
         lock (gate)
@@ -165,7 +182,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends what runs. Proposals under way may still be applied.</summary>
+    /// <summary>Stops the loop, and waits for its tasks. Proposals that are under way may still be applied.</summary>
     public async ValueTask DisposeAsync()
     {
         await closing.CancelAsync().ConfigureAwait(false);
@@ -207,7 +224,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             } while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false));
         }
         catch (OperationCanceledException) { }
-        // Whatever it is: the replica goes on, and its operator must know what it does no more.
+        // The replica keeps running after any error here, so its operator must learn which work has stopped.
         catch (Exception exception)
         {
             log.LogCritical(
@@ -219,8 +236,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     }
 
     /// <summary>
-    /// Nothing has been applied for some seconds, and no lease can become due. The looks would be half of what such a
-    /// member does.
+    /// Returns whether the loop may slow down, because nothing was applied for some seconds and no lease exists. At the
+    /// full rate, the checks would be half of all the work of such a member.
     /// </summary>
     private bool IsQuiet(RaftNodeStatus raft)
     {
@@ -276,7 +293,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         (TimeSpan, long) kept = (settings.Now.AutoCompactionPeriod, settings.Now.AutoCompactionRevisions);
         if (compaction.Tick(now, kept, state.Revision, state.CompactRevision, RevisionOfAge) is > 0 and long revision)
         {
-            // Subscriptions hold back the history that they still need. HistoryRoom waits for none, so none makes a write fail.
+            // Subscriptions hold back the history that they still need. HistoryRoom ignores them, so a subscription
+            // cannot make a write fail.
             long allowed = subscriptions()
                 .Where(one => one.HoldsHistory)
                 .Select(one => one.Revision)
@@ -337,14 +355,14 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // What is not known is not low: the log and the records say by themselves when there is no space.
+            // Unknown space does not count as low. The log and the record store report a full disk by themselves.
             return long.MaxValue;
         }
     }
 
     private async Task CarryOutAsync(SpaceOrders orders, CancellationToken stop)
     {
-        // First others lead: with the lead goes what is proposed here.
+        // Transfer leadership first, because proposals that are under way here would be lost with it.
         if (!orders.HandOverTo.IsNone)
         {
             LogLowSpace();
@@ -359,11 +377,14 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             await ProposeAsync(command, stop).ConfigureAwait(false);
         }
 
-        // Raised or not, the table or the next look says so; what cannot be done now is tried again, not at every look.
+        // The alarm table or the next check shows whether this has worked. Pause, so that a failure is not retried at
+        // every check.
         spaceRetryAt = Now + RetryMilliseconds;
     }
 
-    /// <summary>Once, however often the others do not take over.</summary>
+    /// <summary>
+    /// Logs that this leader's disk is low. It logs only once, even if the transfer of leadership fails repeatedly.
+    /// </summary>
     private void LogLowSpace()
     {
         if (!saidLow)
@@ -382,7 +403,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     private async Task ProposeAsync(AlarmCommand command, CancellationToken stop)
     {
-        // This alarm stops the puts of all members. One that lags may go by an old quota or an old state.
+        // NOSPACE stops the puts of all members, so catch up first. A member that lags may know an old quota or an old
+        // state.
         bool isDue =
             command is not { Raises: true, Alarm.Kind: AlarmKind.NoSpace }
             || (
@@ -399,8 +421,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         await node.ReadIndexAsync(stop).ConfigureAwait(false);
 
     /// <summary>
-    /// S5: it is unknown whose state is right. So nothing more is built on any member's state until an operator has
-    /// decided.
+    /// Raises the CORRUPT alarm, because the members' states differ and it is unknown which is right (rule S5). The
+    /// alarm stops all writes until an operator has decided.
     /// </summary>
     private async Task AccuseAsync(RaftNodeStatus raft, CancellationToken stop)
     {
@@ -442,7 +464,10 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>False: not now. Who closes, or has no quorum, is told so by others; it is tried again.</summary>
+    /// <summary>
+    /// Runs an action, and returns false if it has failed for now and should be retried. It logs only at debug level,
+    /// because a close or a lost quorum is reported elsewhere.
+    /// </summary>
     private async Task<bool> TryAsync(Func<Task> act)
     {
         try

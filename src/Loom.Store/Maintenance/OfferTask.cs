@@ -4,20 +4,24 @@ using Loom.Store.Apply;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// On an observer: offers its records to a source that has lost some (S9). Without a source it asks every member,
-/// because members whose appliers wait for a record can feed no observer.
+/// Lets an observer offer its copies of records to a member that has lost them (rule S9). Normally it offers them to
+/// its source. Without a source it offers them to every member, because a member whose applier waits for a record
+/// cannot feed an observer.
 /// </summary>
 internal sealed class OfferTask(IRaftNode node, LoomStateMachine machine)
 {
-    // A record that this observer lacks too is asked for again and again, until an operator mends its key.
+    // Offers are spaced out, because a record that this observer lacks too is requested again and again, until an
+    // operator fixes its key.
     private const long PauseMilliseconds = 5000;
 
     private Task underWay = Task.CompletedTask;
     private long dueAt;
 
-    /// <param name="now">Monotonic, in milliseconds.</param>
+    /// <summary>Starts an offer in the background if one is due.</summary>
+    /// <param name="now">The monotonic time, in milliseconds.</param>
     /// <param name="raft">The replica's status.</param>
-    /// <param name="stop">The store closes. It does not wait for an offer, which changes nothing here.</param>
+    /// <param name="stop">Is cancelled when the store closes. Closing does not wait for an offer, which changes nothing
+    /// on this replica.</param>
     public void Tick(long now, RaftNodeStatus raft, CancellationToken stop)
     {
         if (!raft.IsObserver || !(raft.SourceLacksData || raft.NoQuorum) || now < dueAt || !underWay.IsCompleted)

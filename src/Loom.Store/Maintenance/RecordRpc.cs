@@ -5,12 +5,17 @@ using Loom.Store.Repair;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>Both ends of the RPC by which members repair each other's records (S9).</summary>
+/// <summary>
+/// Implements both ends of the RPC with which members fetch copies of damaged records from each other (rule S9).
+/// </summary>
 internal static class RecordRpc
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A state that is wrong, or is still to come, gives no copies (S5).</summary>
+    /// <summary>
+    /// Registers the handlers for requests and for offers. A member whose state is wrong, or has not arrived yet,
+    /// supplies no copies (rule S5).
+    /// </summary>
     public static void Serve(MemberRpc rpc, LoomStateMachine machine)
     {
         _ = rpc.Handle(
@@ -26,7 +31,7 @@ internal static class RecordRpc
         );
     }
 
-    /// <summary>An observer gives a member the records that no member has. It blocks its thread.</summary>
+    /// <summary>Sends a member the records that it has lost and that this observer has. It blocks its thread.</summary>
     public static void Offer(IRaftNode observer, LoomStateMachine machine, MemberId member, CancellationToken stop)
     {
         byte[] offer = [];
@@ -39,7 +44,10 @@ internal static class RecordRpc
         }
     }
 
-    /// <summary>The other members: the source of an observer first, then those that are heard, the nearest first. Null: this one has no cluster yet.</summary>
+    /// <summary>
+    /// Returns the other members in the order in which to ask them for copies: an observer's source first, then the
+    /// reachable members, nearest first. It returns null if this replica has no cluster yet.
+    /// </summary>
     public static IReadOnlyList<CopySource>? Sources(IRaftNode? node)
     {
         if (node?.Status is not { ClusterId: not 0 } status)

@@ -6,10 +6,12 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>Says what follows from a new value of a setting, above all what is dropped or refused.</summary>
+/// <summary>
+/// Describes to the user what a new value of a setting will cause, above all what is dropped or refused.
+/// </summary>
 /// <param name="before">This member's status before the change.</param>
 /// <param name="after">The configuration with the new value.</param>
-/// <param name="own">This member's options.</param>
+/// <param name="own">This member's own options.</param>
 internal sealed class SettingEffects(LoomStatus before, Configuration after, LoomOptions own)
 {
     private const string Compacted = "Reads and watches of compacted revisions fail.";
@@ -33,7 +35,7 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
             ? "Votes do not move by themselves, and votes that have moved do not return. Dead standbys are not removed."
             : $"A voter that has failed for {GoDuration.Write(delay)} gives its vote to a standby. It gets the vote again after it has been well for {GoDuration.Write(10 * delay)}.";
 
-    // The leader itself must have missed the standby for twice the failover delay (E15).
+    // A standby is removed only after the leader itself has missed it for twice the failover delay (rule E15).
     private TimeSpan TimeToRemoval =>
         new(Math.Max(then.AutopilotRemovalDelay.Ticks, 2 * then.AutopilotFailoverDelay.Ticks));
 

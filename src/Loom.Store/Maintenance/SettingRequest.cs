@@ -6,13 +6,17 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>A caller's wish to change one setting (E13). The member that takes the call checks the value.</summary>
+/// <summary>
+/// A caller's request to change one setting of the cluster (rule E13). The member that receives the call validates the
+/// value.
+/// </summary>
 internal sealed class SettingRequest
 {
     private readonly SharedSetting setting;
     private readonly LoomOptions own;
     private readonly string asked;
 
+    /// <summary>Validates the name and the value of a setting.</summary>
     /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong.</exception>
     public SettingRequest(string name, string value, LoomOptions own)
     {
@@ -24,12 +28,14 @@ internal sealed class SettingRequest
             ?? throw Wrong($"{SettingText.Quoted(value)} is not a value of {name}", $"Use {setting.Values}");
     }
 
-    /// <summary>What the leader is asked for.</summary>
+    /// <summary>Returns the change of the configuration to ask the leader for.</summary>
     /// <exception cref="LoomException">InvalidRequest: the value does not suit this cluster.</exception>
     public MembershipChange ChangeOf(Configuration cluster, string? acceptRisk) =>
         new([]) { Setting = (setting.Name, ValueIn(cluster)), AcceptRisk = acceptRisk };
 
-    /// <summary>Of a change that the cluster has accepted, or would accept.</summary>
+    /// <summary>
+    /// Returns the old value, the new value and the effect of a change that the cluster has accepted, or would accept.
+    /// </summary>
     public SettingChange ResultOf(LoomStatus before)
     {
         ClusterSetting was = setting.Describe(before.Configuration, own);
@@ -46,7 +52,7 @@ internal sealed class SettingRequest
         };
     }
 
-    /// <summary>The leader's refusal, in words about this setting.</summary>
+    /// <summary>Rewords the leader's refusal, so that its message names this setting.</summary>
     public MembershipException Refusal(MembershipException refused) =>
         new(
             refused.Reason,
@@ -76,7 +82,7 @@ internal sealed class SettingRequest
             return GoDuration.Write(isOn ? cluster.ReadLeaseDuration : own.ElectionTimeout);
         }
 
-        // A holder renews its lease at each heartbeat. A lost one must not end the lease.
+        // A holder renews its lease at each heartbeat, and one lost heartbeat must not end the lease.
         TimeSpan least = RaftOptionTable.HeartbeatsInElectionTimeout * own.HeartbeatInterval;
         return text == ClusterSettings.Off || ClusterSettings.Duration(text) >= least
             ? text
@@ -86,7 +92,10 @@ internal sealed class SettingRequest
             );
     }
 
-    /// <summary>A name that is mistyped would have no effect, in silence.</summary>
+    /// <summary>
+    /// Returns the requested datacenters without duplicates. It throws if one of them has no member, because a mistyped
+    /// name would silently have no effect.
+    /// </summary>
     private string KnownDatacenters(Configuration cluster)
     {
         SortedSet<string> places = new(cluster.Members.Select(member => member.Datacenter), StringComparer.Ordinal);

@@ -4,15 +4,18 @@ using Loom.Store.State;
 
 namespace Loom.Store.Maintenance;
 
-/// <summary>What <see cref="SpaceTask"/> looks at.</summary>
+/// <summary>The inputs from which <see cref="SpaceTask"/> decides.</summary>
 internal sealed record SpaceView
 {
     public required MemberId Self { get; init; }
 
-    /// <summary>This member leads.</summary>
+    /// <summary>Whether this member leads.</summary>
     public required bool Leads { get; init; }
 
-    /// <summary>An observer raises no alarm: no commit needs its disk, and it may vanish at any time.</summary>
+    /// <summary>
+    /// Whether this replica is an observer. An observer raises no alarm, because no commit needs its disk, and it may
+    /// vanish at any time.
+    /// </summary>
     public bool IsObserver { get; init; }
 
     public required Configuration Configuration { get; init; }
@@ -21,51 +24,61 @@ internal sealed record SpaceView
 
     public required AlarmTable Alarms { get; init; }
 
-    /// <summary>Bytes of the state: the same on every member at one index.</summary>
+    /// <summary>The size of the data in bytes, which is the same on every member at the same log index.</summary>
     public required long InUseBytes { get; init; }
 
-    /// <summary>Old history is being dropped: what the state takes then is not known yet.</summary>
+    /// <summary>
+    /// Whether old history is being dropped right now, so that the size of the data is about to change.
+    /// </summary>
     public bool MakesRoom { get; init; }
 
-    /// <summary>Free bytes of the data directory's file system; long.MaxValue: not known.</summary>
+    /// <summary>
+    /// The free bytes of the data directory's file system, or <c>long.MaxValue</c> if they are not known.
+    /// </summary>
     public required long FreeBytes { get; init; }
 
-    /// <summary>Why the log or the applier pauses here, or null.</summary>
+    /// <summary>Why this member's log or applier has paused for lack of space, or null if neither has.</summary>
     public string? Pause { get; init; }
 }
 
-/// <summary>What follows from a look.</summary>
-/// <param name="Alarms">To propose, in order.</param>
-/// <param name="HandOverTo">Who should lead in place of this member, or None.</param>
-/// <param name="Refusal">Why puts are refused here from now on, or null: they are not.</param>
+/// <summary>What <see cref="SpaceTask"/> tells a member to do.</summary>
+/// <param name="Alarms">The alarms to raise or disarm, in the order in which to propose them.</param>
+/// <param name="HandOverTo">The voter to which this member should transfer leadership, or None.</param>
+/// <param name="Refusal">Why this member must refuse puts from now on, or null if it accepts them.</param>
 internal sealed record SpaceOrders(IReadOnlyList<AlarmCommand> Alarms, MemberId HandOverTo, string? Refusal);
 
-/// <summary>
-/// Space as this member sees it (S6). When its disk is low, it raises an alarm of its own, and leads no more if another
-/// voter can. It takes the alarm back when there is space again.
-/// A low disk of some members stops nothing while the others can commit. When they cannot, every member refuses puts
-/// before they are proposed. What is kept free until then is the reserve for deletes, compactions and alarms.
-/// Each member is responsible for its own alarms; the leader takes away those of members that are gone. An alarm that a call
-/// raised stays until a call disarms it.
-/// </summary>
-/// <param name="quotaBytes">Most bytes of state; 0: no quota.</param>
-/// <param name="minFreeBytes">Free bytes below which the disk is low; 0: free space is not checked.</param>
+/// <summary>Decides how a member reacts when its disk is low or the quota is reached (rule S6).</summary>
+/// <remarks>
+/// <para>A member whose disk is low raises an alarm, and transfers leadership if another voter can lead. It disarms the
+/// alarm when there is space again. Low disks on some members stop nothing while the others can commit. Once they
+/// cannot, every member refuses puts before it proposes them. The space that is still free then is the reserve for
+/// deletes, compactions and alarms.</para>
+/// <para>Each member disarms its own alarms, and the leader disarms those of members that are gone. An alarm that a
+/// call has raised stays until a call disarms it.</para>
+/// </remarks>
+/// <param name="quotaBytes">The quota in bytes, or 0 if there is none.</param>
+/// <param name="minFreeBytes">The free bytes below which the disk is low. With 0, free space is not checked.</param>
 internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
 {
     private const long LargestMarginBytes = 64 << 20;
 
     /// <summary>
-    /// This member's disk is low. It stays so until a quarter more than the least is free: a disk at the edge must not
-    /// raise and clear by turns.
+    /// Whether this member's disk is low. It stays true until a quarter more than the minimum is free, so that a disk
+    /// near the limit does not raise and clear its alarm again and again.
     /// </summary>
     public bool IsLow { get; private set; }
 
-    /// <summary>The setting may change (E13).</summary>
+    /// <summary>
+    /// The quota in bytes, or 0 if there is none. The caller updates it when the cluster's setting changes (rule E13).
+    /// </summary>
     public long QuotaBytes { get; set; } = quotaBytes;
 
     private long ClearBelowBytes => ClearBelow(QuotaBytes);
 
-    /// <summary>At this size the quota's alarm clears itself: a tenth below the quota, at most 64 MiB.</summary>
+    /// <summary>
+    /// Returns the size below which the NOSPACE alarm clears itself. That is the quota less a tenth of it, or less 64
+    /// MiB if that is smaller.
+    /// </summary>
     public static long ClearBelow(long quota) =>
         quota <= 0 ? long.MaxValue : quota - Math.Min(quota / 10, LargestMarginBytes);
 
@@ -90,8 +103,8 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
             commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.LowDisk, self, isAutomatic: true)));
         }
 
-        // The quota was lowered, or a put came by a member with a larger one. That put is applied; the next one is
-        // refused, as in etcd.
+        // The data can exceed the quota if that was lowered, or if a put came through a member with a larger quota.
+        // That put is applied and the next one is refused, as in etcd.
         if (QuotaBytes > 0 && seen.InUseBytes >= QuotaBytes && !seen.MakesRoom && !seen.Alarms.Has(AlarmKind.NoSpace))
         {
             commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.NoSpace, self, isAutomatic: true)));
@@ -115,8 +128,8 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
         own.Kind == AlarmKind.LowDisk ? !IsLow : own.Kind == AlarmKind.NoSpace && seen.InUseBytes < ClearBelowBytes;
 
     /// <summary>
-    /// The alarm's own member will not take it back. That member has left, or it is silent and the state, which is
-    /// equal on all members, is small again.
+    /// Returns whether the leader must disarm an alarm because the alarm's own member will not. Either that member has
+    /// left, or it is disconnected and the data, which is the same on all members, is small again.
     /// </summary>
     private bool IsOrphan(SpaceView seen, Alarm alarm)
     {
@@ -129,7 +142,7 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
             );
     }
 
-    /// <summary>Who is short of disk, as far as is known here.</summary>
+    /// <summary>Returns the members that are short of disk space, as far as this member knows.</summary>
     private MemberId[] Low(SpaceView seen)
     {
         SortedSet<MemberId> low = new(
@@ -141,7 +154,7 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
         }
         else
         {
-            // The alarm may not be taken back yet: this member knows better.
+            // This member's alarm may not be disarmed yet, but its own measurement is newer.
             low.Remove(seen.Self);
         }
 
@@ -156,7 +169,7 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
             return $"{names} {(low.Length == 1 ? "is" : "are")} short of disk, and the other voters cannot commit without {(low.Length == 1 ? "it" : "them")}";
         }
 
-        // Its callers wait for what is applied here: while nothing is, they would wait in vain.
+        // Callers of this member wait until their write is applied here. During a pause they would wait in vain.
         return seen.Pause is null
             ? null
             : $"this member takes nothing in: {seen.Pause.TrimEnd('.')}; other members go on";

@@ -8,12 +8,15 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Keeps the table of tokens: forgets those whose time is over, and names those that are in use here in the log, so
-/// that they live on every member. Otherwise a client whose member fails would find its token ended on the next one. A
-/// token in use costs its place in one small entry per third of its time to live, whichever members it is used on.
-/// While nothing is written, the end of a token costs one small entry, too: without it the log would not say that its
-/// time is over, and a restart would bring it back.
+/// Maintains the table of authentication tokens. It forgets expired tokens, and records in the log which tokens are in
+/// use on this member, so that they stay valid on every member. Otherwise a client whose member fails would find its
+/// token expired on the next member.
 /// </summary>
+/// <remarks>
+/// A token in use is listed in one small entry for each third of its TTL, on however many members it is used. While
+/// nothing else is written, the expiry of a token also costs one small entry. Without that entry the log would not show
+/// that the token's time is over, and a restart would bring the token back.
+/// </remarks>
 internal sealed class TokenTask(
     LoomStateMachine machine,
     TimeSpan timeToLive,
@@ -28,16 +31,17 @@ internal sealed class TokenTask(
     private readonly long milliseconds = (long)timeToLive.TotalMilliseconds;
     private long tickAt;
 
-    /// <summary>Ends with the proposal that is under way.</summary>
+    /// <summary>A task that completes when no proposal is under way.</summary>
     public Task UnderWay { get; private set; } = Task.CompletedTask;
 
-    /// <param name="now">Monotonic, in milliseconds.</param>
+    /// <summary>Drops expired tokens, and proposes an entry for the tokens in use if one is due.</summary>
+    /// <param name="now">The monotonic time, in milliseconds.</param>
     /// <param name="raft">The replica's status.</param>
-    /// <param name="stop">The store closes.</param>
+    /// <param name="stop">Is cancelled when the store closes.</param>
     public void Tick(long now, RaftNodeStatus raft, CancellationToken stop)
     {
-        // A state that was taken over brings no entries. An observer without a source may still tell the time of a history
-        // that it has left.
+        // Advance the time here too, because an installed snapshot brings no entries that would. An observer without a
+        // source may still report the time of a history that it has left, so its time does not count.
         machine.Tokens.Advance(raft is { IsObserver: true, NoQuorum: true } ? 0 : raft.ClusterTime);
         if (now < tickAt || !UnderWay.IsCompleted)
         {
@@ -65,8 +69,8 @@ internal sealed class TokenTask(
         List<TokenUse> uses = [];
         try
         {
-            // This member may be behind the log, which may have ended a token meanwhile. Naming it would bring it back
-            // on all members.
+            // Catch up first. The log may have ended a token that this member still knows, and listing that token would
+            // bring it back on all members.
             await catchUp(stop).ConfigureAwait(false);
             machine.Tokens.Sweep(now, milliseconds, 0);
             uses = Unnamed(now);
@@ -75,7 +79,7 @@ internal sealed class TokenTask(
                 await propose(new TokenUseCommand(uses), stop).ConfigureAwait(false);
             }
 
-            // More of them than one entry holds: the next look is not put off.
+            // If the entry was full, more tokens may be waiting, so run again at the next tick.
             tickAt = uses.Count == CommandLimits.MaxTokenUses ? now : tickAt;
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)

@@ -7,9 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Tells whether this process watches its own data directory. A host that reloads its configuration files watches its
-/// content root with all folders below it, and then each write to the log wakes one of its threads. The library cannot
-/// end that watch, because it is the application's.
+/// Detects that this process watches its own data directory for changes, so that Loom can warn about it. A host that
+/// reloads its configuration files watches its content root with all folders below it, and then each write to the log
+/// wakes one of its threads. Loom cannot end that watch, because it belongs to the application.
 /// </summary>
 internal static class WatchedDirectory
 {
@@ -30,7 +30,8 @@ internal static class WatchedDirectory
     }
 
     /// <summary>
-    /// The kernel lists what is watched by device and inode. On btrfs the devices differ, and the result is false.
+    /// Returns whether this process has an inotify watch on the directory. The kernel lists watches by device and
+    /// inode. On btrfs the device numbers do not match, so the result is false there.
     /// </summary>
     internal static unsafe bool IsWatched(string directory)
     {
@@ -59,14 +60,16 @@ internal static class WatchedDirectory
             }
             catch (IOException)
             {
-                // It was closed meanwhile.
+                // The descriptor was closed meanwhile.
             }
         }
 
         return false;
     }
 
-    /// <summary>Of struct statx, which is the same on every architecture.</summary>
+    /// <summary>
+    /// The fields that are needed of Linux's <c>struct statx</c>, whose layout is the same on every architecture.
+    /// </summary>
     [StructLayout(LayoutKind.Explicit, Size = 256)]
     private struct Description
     {

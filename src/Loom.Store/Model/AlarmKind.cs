@@ -27,9 +27,9 @@ public enum AlarmKind : byte
     LowDisk = 3,
 
     /// <summary>
-    /// The member holds acknowledged writes that the cluster has lost, because other members were started from old copies
-    /// of their disks. That member has ended, and its data directory may be the last copy. This alarm refuses no call, and
-    /// etcd's API does not show it.
+    /// The member holds acknowledged writes that the cluster has lost, because other members were started from old
+    /// copies of their disks. That member has ended, and its data directory may be the last copy. This alarm refuses no
+    /// call, and etcd's API does not show it.
     /// </summary>
     LostWrites = 4,
 }

@@ -1,7 +1,7 @@
 namespace Loom.Administration;
 
-/// <summary>Result of raising or disarming an alarm.</summary>
-/// <param name="Revision">The current revision: alarms add none.</param>
-/// <param name="Alarm">The alarm as it is active now; of a disarming the one that was active. Null: there was none to
-/// disarm.</param>
+/// <summary>The result of raising or disarming an alarm.</summary>
+/// <param name="Revision">The current revision of the store. A change of an alarm does not raise it.</param>
+/// <param name="Alarm">The alarm that is now active or, after a disarm, the one that was active. It is null if there
+/// was no alarm to disarm.</param>
 internal sealed record AlarmResult(Revision Revision, Alarm? Alarm);

@@ -19,8 +19,8 @@ public sealed record AuditRecord
     public string Cursor { get; init; } = "";
 
     /// <summary>
-    /// When this member recorded it, in UTC. That is usually milliseconds after the commit. It is later on a member that
-    /// was down or cut off.
+    /// When this member recorded it, in UTC. That is usually milliseconds after the commit. It is later on a member
+    /// that was down or cut off.
     /// </summary>
     public DateTimeOffset Time { get; init; }
 
@@ -30,16 +30,22 @@ public sealed record AuditRecord
     /// </summary>
     public TimeSpan ClusterTime { get; init; }
 
-    /// <summary>The revision after the change. Only a change of keys raises it. Zero for a gap.</summary>
+    /// <summary>
+    /// The revision of the store after the change. Only a change of keys raises it. It is zero for a gap.
+    /// </summary>
     public Revision Revision { get; init; }
 
     /// <summary>What kind of caller made the change.</summary>
     public AuditActor Actor { get; init; }
 
-    /// <summary>The name of the user; null unless <see cref="Actor"/> is <see cref="AuditActor.User"/>.</summary>
+    /// <summary>
+    /// The name of the user if <see cref="Actor"/> is <see cref="AuditActor.User"/>, and otherwise null.
+    /// </summary>
     public string? User { get; init; }
 
-    /// <summary>What was done, such as <c>put</c>, <c>user-add</c> or <c>gap</c>. Later versions may add more.</summary>
+    /// <summary>
+    /// What was done, such as <c>put</c>, <c>user-add</c> or <c>gap</c>. Later versions may add more.
+    /// </summary>
     public string Operation { get; init; } = "";
 
     /// <summary>What the operation was about, such as <c>role</c> or <c>lease</c>. A gap has a <c>reason</c>.</summary>

@@ -1,38 +1,44 @@
 namespace Loom.Administration;
 
-/// <summary>A checkpoint of the records, as it was found.</summary>
+/// <summary>Describes one checkpoint that was found in a data directory, and whether it can be used.</summary>
 internal sealed record CheckpointReport
 {
-    /// <summary>Its file.</summary>
+    /// <summary>The path of the checkpoint file.</summary>
     public required string File { get; init; }
 
-    /// <summary>The last entry in it.</summary>
+    /// <summary>The index of the last log entry that the checkpoint includes.</summary>
     public required long Index { get; init; }
 
-    /// <summary>Term of that entry.</summary>
+    /// <summary>The Raft term of the entry at <see cref="Index"/>.</summary>
     public long Term { get; init; }
 
-    /// <summary>It came from a snapshot, and is not in force before the log stands on it.</summary>
+    /// <summary>
+    /// Whether the checkpoint is a received snapshot that has not replaced the member's state yet. It counts only if
+    /// the Raft log starts at its index.
+    /// </summary>
     public bool IsInstalled { get; init; }
 
-    /// <summary>Revision of the state.</summary>
+    /// <summary>The revision of the store at the checkpoint.</summary>
     public long Revision { get; init; }
 
-    /// <summary>Compacted revision, -1 when never compacted.</summary>
+    /// <summary>The revision up to which the history was compacted, or -1 if it never was.</summary>
     public long CompactRevision { get; init; }
 
-    /// <summary>Live keys.</summary>
+    /// <summary>The number of keys that existed at the checkpoint.</summary>
     public long Keys { get; init; }
 
-    /// <summary>Versions of keys, and deletions.</summary>
+    /// <summary>The number of stored versions of keys, including deletions.</summary>
     public long Records { get; init; }
 
-    /// <summary>Bytes of them.</summary>
+    /// <summary>The total size of those versions, in bytes.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>Why it cannot be used; null: it can.</summary>
+    /// <summary>Why the checkpoint cannot be used, or null if it can.</summary>
     public string? Damage { get; init; }
 
-    /// <summary>Names the records whose values are damaged. They do not keep a member from starting. Null: none.</summary>
+    /// <summary>
+    /// A message that names the records whose values are damaged, or null if there are none. Such records do not keep a
+    /// member from starting.
+    /// </summary>
     public string? DamagedRecords { get; init; }
 }

@@ -4,8 +4,8 @@ namespace Loom.Administration;
 public sealed record ClusterSetting
 {
     /// <summary>
-    /// The name of the setting: read-leases, placement-goal, quota, history, autopilot-failover-delay,
-    /// autopilot-removal-delay, preferred-datacenters or feature-level.
+    /// The name of the setting: read-leases, read-lease-floor, placement-goal, quota, history,
+    /// autopilot-failover-delay, autopilot-removal-delay, preferred-datacenters or feature-level.
     /// </summary>
     public required string Name { get; init; }
 

@@ -2,19 +2,23 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Loom.Store.Model;
 
-/// <summary>
-/// Keeps an asynchronous read from blocking its caller's thread (N3). The read runs at once, as long as its records are in
-/// memory or in the kernel's cache. At the first record that needs the disk, it begins again on a thread of the store.
-/// </summary>
-/// <remarks>So the engine has one synchronous read path, and a hot read pays nothing for cold ones.</remarks>
+/// <summary>Keeps an asynchronous read from blocking its caller's thread on the disk (rule N3).</summary>
+/// <remarks>
+/// The read runs synchronously as long as its records are in memory or in the kernel's cache. At the first record that
+/// needs the disk (a cold record), the record store throws, and the whole read starts again on a thread of the store.
+/// So the engine needs only one read path, which is synchronous, and a hot read pays nothing for cold ones.
+/// </remarks>
 internal static class ColdReads
 {
     [ThreadStatic]
     private static bool mustNotWait;
 
-    /// <param name="state">What the read needs.</param>
-    /// <param name="read">Changes nothing, so it may run twice.</param>
-    /// <param name="cancellationToken">Ends the wait for the disk.</param>
+    /// <summary>
+    /// Runs a read on the caller's thread, and repeats it on a thread of the store if it needs the disk.
+    /// </summary>
+    /// <param name="state">The argument for <paramref name="read"/>.</param>
+    /// <param name="read">The read. It must have no side effects, because it may run twice.</param>
+    /// <param name="cancellationToken">Cancels the wait for the disk.</param>
     public static ValueTask<T> RunAsync<TState, T>(
         TState state,
         Func<TState, T> read,
@@ -39,8 +43,11 @@ internal static class ColdReads
         return new(RepeatAsync(post, state, read, cancellationToken));
     }
 
-    /// <summary>A store of records calls this before its caller would wait for the disk.</summary>
-    /// <param name="post">Runs work on a thread that may wait.</param>
+    /// <summary>
+    /// Aborts the current read if it runs on the caller's thread inside <c>RunAsync</c>, which then repeats it.
+    /// A record store calls this before it waits for the disk.
+    /// </summary>
+    /// <param name="post">Queues the repeated read on a thread that may block.</param>
     public static void ThrowIfAsynchronous(Action<Action> post)
     {
         if (mustNotWait)

@@ -3,23 +3,32 @@ using System.Text;
 
 namespace Loom.Store.Model;
 
-/// <summary>What a user may not do. It names only what the caller has sent, so it tells nothing of the store.</summary>
-/// <param name="Verb">read, write or use.</param>
-/// <param name="Range">The keys.</param>
-/// <param name="Lease">The lease, if it is about one; else 0.</param>
+/// <summary>
+/// Describes an access that was denied to a user, for the error message. It names only what the caller has sent, so it
+/// reveals nothing about the data in the store.
+/// </summary>
+/// <param name="Verb">What the user tried to do: "read", "write" or "use".</param>
+/// <param name="Range">The keys that the user tried to access.</param>
+/// <param name="Lease">The id of the lease if the denial is about one, and otherwise 0.</param>
 internal sealed record Denial(string Verb, KeyRange Range, long Lease = 0)
 {
-    // The message travels in a trailer of the response, whose size clients limit.
+    // A longer key is cut off, because the message travels in a response trailer, whose size clients limit.
     private const int MostBytes = 100;
 
-    /// <summary>PermissionDenied, with the user and what was refused. A null denial is a call that needs root.</summary>
+    /// <summary>
+    /// Returns a PermissionDenied exception that names the user and what was denied. Pass a null
+    /// <paramref name="denial"/> for a call that needs the root role.
+    /// </summary>
     public static LoomException ToException(string user, Denial? denial) =>
         Refusals.ToException(
             LoomErrorCode.PermissionDenied,
             $"The user {Quote(user)} may not {denial?.Describe() ?? "make this call"}."
         );
 
-    /// <summary>The caller's name is no user, as that of a certificate may be.</summary>
+    /// <summary>
+    /// Returns a PermissionDenied exception for a caller whose name belongs to no user. That can happen when the name
+    /// comes from a client certificate.
+    /// </summary>
     public static LoomException OfUnknownUser(string user) =>
         Refusals.ToException(LoomErrorCode.PermissionDenied, $"There is no user {Quote(user)}.");
 

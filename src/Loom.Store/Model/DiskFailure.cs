@@ -1,9 +1,9 @@
 namespace Loom.Store.Model;
 
-/// <summary>What .NET throws when the file system refuses something.</summary>
+/// <summary>Recognizes the exceptions that .NET throws when the file system refuses an operation.</summary>
 internal static class DiskFailure
 {
-    // A file that would grow beyond the limit of the process (EFBIG) is reported as an argument out of range.
+    // .NET throws ArgumentOutOfRangeException if a file would grow beyond the process's size limit (EFBIG).
     public static bool Is(Exception exception) =>
         exception is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or NotSupportedException;
 }

@@ -1,24 +1,29 @@
 namespace Loom.Administration;
 
-/// <summary>How far an erase has come on each replica, and which other copies may still hold the erased values.</summary>
+/// <summary>
+/// How far an erase has come on each replica, and which other copies may still hold the erased values.
+/// </summary>
 public sealed record EraseReport
 {
-    /// <summary>Values that were deleted or replaced up to this revision are erased. Later ones stay in the history.</summary>
+    /// <summary>
+    /// Values that were deleted or replaced up to this revision are erased. Later ones stay in the history.
+    /// </summary>
     public required Revision Revision { get; init; }
 
     /// <summary>Each member, and each observer that is connected to a member which has responded.</summary>
     public required IReadOnlyList<ErasedReplica> Replicas { get; init; }
 
     /// <summary>
-    /// The paths or URLs of copies that Loom knows of and does not change: scheduled backups from before the erase, data
-    /// directories that were put aside, and the audit feed, which names keys. Delete them yourself when you can do without them.
+    /// The paths or URLs of copies that Loom knows of and does not change: scheduled backups from before the erase,
+    /// data directories that were put aside, and the audit feed, which names keys. Delete them yourself when you can do
+    /// without them.
     /// </summary>
     public required IReadOnlyList<string> OtherCopies { get; init; }
 
     /// <summary>Whether every one of the <see cref="Replicas"/> has finished.</summary>
     public bool IsComplete => Replicas.All(replica => replica.IsErased);
 
-    /// <summary>A replica that responds has not finished, so it is worth waiting.</summary>
+    /// <summary>Whether a replica that responds has not finished yet, so that it is worth waiting.</summary>
     internal bool IsUnderWay => Replicas.Any(replica => replica is { IsErased: false, Responds: true });
 }
 
@@ -31,10 +36,15 @@ public sealed record ErasedReplica
     /// <summary>Whether it is an observer, and not a member.</summary>
     public bool IsObserver { get; init; }
 
-    /// <summary>Whether its files no longer hold the values. If not, it goes on by itself, also after a restart.</summary>
+    /// <summary>
+    /// Whether the replica's files no longer hold the values. If they still do, the replica continues the erase by
+    /// itself, also after a restart.
+    /// </summary>
     public bool IsErased { get; init; }
 
-    /// <summary>Why the replica could not be asked, or could not list its backups. It is null if there was no problem.</summary>
+    /// <summary>
+    /// Why the replica could not be asked, or could not list its backups. It is null if there was no problem.
+    /// </summary>
     public string? Problem { get; init; }
 
     internal bool Responds { get; init; } = true;

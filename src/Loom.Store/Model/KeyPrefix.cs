@@ -1,6 +1,8 @@
 namespace Loom.Store.Model;
 
-/// <summary>Guesses which first part of a key names its application or its table, so that a report can group keys.</summary>
+/// <summary>
+/// Guesses which first part of a key names its application or its table, so that a report can group keys.
+/// </summary>
 internal static class KeyPrefix
 {
     private const int MaxBytes = 64;
@@ -10,7 +12,7 @@ internal static class KeyPrefix
     /// because what follows is usually an id. So "orders/17" has the prefix "orders/", and "session42" has "session".
     /// </summary>
     /// <param name="key">The whole key.</param>
-    /// <param name="known">So many bytes are a prefix already, and the next longer one is wanted.</param>
+    /// <param name="known">The length of a prefix that is already known. The next longer prefix is returned.</param>
     public static int LengthOf(ReadOnlySpan<byte> key, int known = 0)
     {
         int end = Math.Min(key.Length, MaxBytes);

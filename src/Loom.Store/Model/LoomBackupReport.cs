@@ -12,8 +12,8 @@ public sealed record LoomBackupReport
     public required long SizeBytes { get; init; }
 
     /// <summary>
-    /// The SHA-256 hash that identifies the backup, in hexadecimal digits. It covers the decrypted content without its last
-    /// 32 bytes, which store the hash. So it differs from what <c>sha256sum</c> prints for the file.
+    /// The SHA-256 hash that identifies the backup, in hexadecimal digits. It covers the decrypted content without its
+    /// last 32 bytes, which store the hash. So it differs from what <c>sha256sum</c> prints for the file.
     /// </summary>
     public required string Hash { get; init; }
 
@@ -32,12 +32,14 @@ public sealed record LoomBackupReport
     /// <summary>The number of keys that existed at <see cref="Revision"/>.</summary>
     public required long KeyCount { get; init; }
 
-    /// <summary>The number of stored versions of keys, including deletions and the history that was not compacted.</summary>
+    /// <summary>
+    /// The number of stored versions of keys, including deletions and the history that was not compacted.
+    /// </summary>
     public required long RecordCount { get; init; }
 
     /// <summary>
-    /// Keys whose values the backup lacks, because no member had a good copy. After a restore, reads of these keys fail
-    /// until they are written again.
+    /// The number of keys whose values the backup lacks, because no member had a good copy. After a restore, reads of
+    /// these keys fail until they are written again.
     /// </summary>
     public long LostValueCount { get; init; }
 

@@ -6,7 +6,8 @@ namespace Loom.Administration;
 /// <summary>
 /// A flat place for backup files, such as a prefix in a blob container. Derive from this class to keep backups in a
 /// service of your choice, and pass an instance to <see cref="LoomOptions.BackupStorage"/> or to the methods of
-/// <see cref="LoomBackup"/>. A folder needs no storage (pass its path), and the package Loom.S3 has one for S3-compatible servers.
+/// <see cref="LoomBackup"/>. A folder needs no storage (pass its path), and the package Loom.S3 has one for
+/// S3-compatible servers.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -29,8 +30,11 @@ public abstract class LoomBackupStorage
     // A listing that never ends must not use up the memory of a member.
     private const int MaxEntries = 1_000_000;
 
-    /// <summary>Initializes the storage. A constructor should not call the service, which may be down at a start.</summary>
-    /// <param name="location">The text for <see cref="Location"/>, usually a URL. It must not contain credentials.</param>
+    /// <summary>
+    /// Initializes the storage. A constructor should not call the service, which may be down at a start.
+    /// </summary>
+    /// <param name="location">The text for <see cref="Location"/>, usually a URL. It must not contain
+    /// credentials.</param>
     protected LoomBackupStorage(string location)
     {
         ArgumentNullException.ThrowIfNull(location);
@@ -45,8 +49,8 @@ public abstract class LoomBackupStorage
 
     /// <summary>
     /// How long Loom waits for one call, or for the next piece of an upload or a download. After that, Loom cancels the
-    /// call's token and fails with an <see cref="IOException"/>, also if the call never returns. The default is 10 minutes.
-    /// Raise it if <see cref="PublishAsync"/> needs longer for your largest backup.
+    /// call's token and fails with an <see cref="IOException"/>, also if the call never returns. The default is 10
+    /// minutes. Raise it if <see cref="PublishAsync"/> needs longer for your largest backup.
     /// </summary>
     /// <value>A positive time of at most 24 days, or <see cref="System.Threading.Timeout.InfiniteTimeSpan"/>.</value>
     public TimeSpan Timeout
@@ -64,10 +68,14 @@ public abstract class LoomBackupStorage
         }
     } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The names that this process is saving now. Two backups of one name would share their temporary file.</summary>
+    /// <summary>
+    /// The names that this process is saving now. Two backups of one name would share their temporary file.
+    /// </summary>
     internal ConcurrentDictionary<string, bool> NamesInUse { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Lists all files directly in the storage, in any order, including temporary files and those of other programs.</summary>
+    /// <summary>
+    /// Lists all files directly in the storage, in any order, including temporary files and those of other programs.
+    /// </summary>
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <returns>
     /// An entry for each file. Remove your folder or prefix from the names, and leave out what is in subfolders: Loom
@@ -84,7 +92,8 @@ public abstract class LoomBackupStorage
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A new stream, which Loom disposes of. It need not be seekable or know its length.</returns>
     /// <exception cref="FileNotFoundException">
-    /// The file does not exist. Prefer this type, because Loom then skips a listed file that another member has just deleted.
+    /// The file does not exist. Prefer this type, because Loom then skips a listed file that another member has just
+    /// deleted.
     /// </exception>
     public abstract Task<Stream> OpenReadAsync(string name, CancellationToken cancellationToken);
 
@@ -101,10 +110,11 @@ public abstract class LoomBackupStorage
     public abstract Task WriteAsync(string name, Stream content, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Gives a tested file its final name, by a rename or a copy. The step should be atomic, so that readers see the whole
-    /// file under <paramref name="name"/> or nothing of it. Returns when the result is durable.
+    /// Gives a tested file its final name, by a rename or a copy. The step should be atomic, so that readers see the
+    /// whole file under <paramref name="name"/> or nothing of it. Returns when the result is durable.
     /// </summary>
-    /// <param name="temporaryName">The file that was written. You may leave it in place, because Loom deletes it.</param>
+    /// <param name="temporaryName">The file that was written. You may leave it in place, because Loom deletes
+    /// it.</param>
     /// <param name="name">The final name.</param>
     /// <param name="overwrite">
     /// Whether an existing file may be replaced. If false, Loom has just checked that the name is free; throw if your
@@ -123,10 +133,14 @@ public abstract class LoomBackupStorage
     /// <param name="cancellationToken">Cancels the call.</param>
     public abstract Task DeleteAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>Returns the length of a file in bytes. The default searches <see cref="ListAsync"/>; override it to save that listing.</summary>
+    /// <summary>
+    /// Returns the length of a file in bytes. The default searches <see cref="ListAsync"/>; override it to save that
+    /// listing.
+    /// </summary>
     /// <param name="name">The name of the file.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="FileNotFoundException">The file does not exist. An override must use this type: it tells Loom that a name is free.</exception>
+    /// <exception cref="FileNotFoundException">The file does not exist. An override must use this type: it tells Loom
+    /// that a name is free.</exception>
     public virtual async Task<long> GetSizeAsync(string name, CancellationToken cancellationToken)
     {
         List<LoomBackupStorageEntry> entries = await CollectEntriesAsync(cancellationToken).ConfigureAwait(false);
@@ -146,8 +160,9 @@ public abstract class LoomBackupStorage
         OpenReadAsync(name, cancellationToken);
 
     /// <summary>
-    /// Lists the unfinished uploads that take up space but do not appear in <see cref="ListAsync"/>, such as the multipart
-    /// uploads of an S3-compatible server. A member passes those that it has left itself to <see cref="DeleteAsync"/>. The default lists none.
+    /// Lists the unfinished uploads that take up space but do not appear in <see cref="ListAsync"/>, such as the
+    /// multipart uploads of an S3-compatible server. A member passes those that it has left itself to
+    /// <see cref="DeleteAsync"/>. The default lists none.
     /// </summary>
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <returns>The temporary name of each upload.</returns>
@@ -158,7 +173,9 @@ public abstract class LoomBackupStorage
         yield break;
     }
 
-    /// <summary>Writes a file whose approximate size is known (0 if not), so that a folder can check its free space.</summary>
+    /// <summary>
+    /// Writes a file whose approximate size is known (0 if not), so that a folder can check its free space.
+    /// </summary>
     internal virtual Task WriteAsync(
         string name,
         Stream content,
@@ -166,7 +183,9 @@ public abstract class LoomBackupStorage
         CancellationToken cancellationToken
     ) => WriteAsync(name, content, cancellationToken);
 
-    /// <summary>Returns the path or URL of a file, as reports show it and as <see cref="LoomOptions.RestoreFrom"/> takes it.</summary>
+    /// <summary>
+    /// Returns the path or URL of a file, as reports show it and as <see cref="LoomOptions.RestoreFrom"/> takes it.
+    /// </summary>
     internal virtual string PathOf(string name)
     {
         string place = Location.Split('?')[0];
@@ -174,8 +193,11 @@ public abstract class LoomBackupStorage
         return place + separator + name + Location[place.Length..];
     }
 
-    /// <summary>Reads the whole listing. It drops repeated names, because retention would count one backup twice.</summary>
-    /// <exception cref="IOException">A name is a path. Skipping it would hide a backup, and shortening it could invent one.</exception>
+    /// <summary>
+    /// Reads the whole listing. It drops repeated names, because retention would count one backup twice.
+    /// </summary>
+    /// <exception cref="IOException">A name is a path. Skipping it would hide a backup, and shortening it could invent
+    /// one.</exception>
     internal async Task<List<LoomBackupStorageEntry>> CollectEntriesAsync(CancellationToken cancellationToken)
     {
         Dictionary<string, LoomBackupStorageEntry> entries = new(StringComparer.Ordinal);

@@ -17,7 +17,7 @@ public sealed class LoomOptions
 {
     private TimeSpan? autoCompactionPeriod;
 
-    /// <summary>Options with their defaults.</summary>
+    /// <summary>Creates options with their default values.</summary>
     public LoomOptions()
     {
         foreach (OptionRow row in StoreOptionTable.All)
@@ -25,7 +25,7 @@ public sealed class LoomOptions
             row.SetDefault(this);
         }
 
-        // Its default depends on the revisions, until it is set.
+        // The default period depends on AutoCompactionRevisions, so the field stays null until a caller sets it.
         autoCompactionPeriod = null;
     }
 
@@ -33,8 +33,8 @@ public sealed class LoomOptions
     public string Name { get; set; } = "";
 
     /// <summary>
-    /// The datacenter or zone in which this member runs. Default null: it is taken from <see cref="InitialCluster"/>, or
-    /// else it is the name of the member. A value that differs from that list is an error.
+    /// The datacenter or zone in which this member runs. Default null: it is taken from <see cref="InitialCluster"/>,
+    /// or else it is the name of the member. A value that differs from that list is an error.
     /// </summary>
     public string? Datacenter { get; set; }
 
@@ -146,33 +146,36 @@ public sealed class LoomOptions
     public TimeSpan AutopilotRemovalDelay { get; set; }
 
     /// <summary>
-    /// Before it closes, a voter gives its vote to a standby of its datacenter that has caught up, and becomes a standby.
-    /// That adds up to <see cref="RequestTimeout"/> to the close. If no standby takes the vote, the member logs a warning
-    /// and closes as a voter. Set it on standbys too: they then get no vote while they close. Default false.
+    /// Whether a voter hands its vote to a caught-up standby of its datacenter before it closes, and becomes a standby
+    /// itself. That adds up to <see cref="RequestTimeout"/> to the close. If no standby takes the vote, the member logs
+    /// a warning and closes as a voter. Set it on standbys too, so that they get no vote while they close. Default
+    /// false.
     /// </summary>
     public bool LeaveOnStop { get; set; }
 
     /// <summary>
-    /// Datacenters in which the leader should stand, the best first; the same on every member. The leader hands over
-    /// when a voter in a better one has been well for a minute. Default empty: leadership moves to the datacenter that
-    /// two thirds of the writes come from. It is the first value of the setting "preferred-datacenters".
+    /// The datacenters in which the leader should run, the best first. Give every member the same list. The leader
+    /// hands over when a voter in a better datacenter has been healthy for a minute. Default empty: leadership moves to
+    /// the datacenter that two thirds of the writes come from. It is the first value of the setting
+    /// "preferred-datacenters".
     /// </summary>
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
 
     /// <summary>
-    /// A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits
-    /// until the holders have received it. A dead holder delays writes once, until its lease ends. That is about 0.4 s, and
-    /// at most one <see cref="ElectionTimeout"/>. It is the first value of the setting "read-leases", if all members have
-    /// it. Default false. To spare the writes of other keys that wait, set <see cref="ReadLeasePrefixes"/> instead.
+    /// Whether a member that reads takes a read lease, with which it serves linearizable reads without the network. In
+    /// return, each write waits until the lease holders have received it. A dead holder delays writes once, until its
+    /// lease ends. That takes about 0.4 s, and at most one <see cref="ElectionTimeout"/>. It is the first value of the
+    /// setting "read-leases", if all members set it. Default false. If only some keys need leases, set
+    /// <see cref="ReadLeasePrefixes"/> instead, so that writes of other keys need not wait.
     /// </summary>
     public bool ReadLeases { get; set; }
 
     /// <summary>
-    /// Turns read leases on for the keys with these prefixes only, such as <c>["config/"]</c>. Linearizable reads of those
-    /// keys then need no network, and only writes of those keys wait for the holders. All other reads ask the leader.
-    /// Each prefix ends with a slash. For a map, write its name and a slash: "users/" has the records and the indexes of
-    /// the map "users". At most 32 prefixes are allowed. Default empty. Without prefixes, <see cref="ReadLeases"/> decides
-    /// for all keys.
+    /// Turns read leases on for the keys with these prefixes only, such as <c>["config/"]</c>. Linearizable reads of
+    /// those keys then need no network, and only writes of those keys wait for the holders. All other reads ask the
+    /// leader. Each prefix ends with a slash. For a map, write its name and a slash: "users/" has the records and the
+    /// indexes of the map "users". At most 32 prefixes are allowed. Default empty. Without prefixes,
+    /// <see cref="ReadLeases"/> decides for all keys.
     /// </summary>
     /// <remarks>
     /// A new cluster takes the list if all its members have the same one. In a cluster that exists, change the setting
@@ -184,33 +187,35 @@ public sealed class LoomOptions
     public const int MaxRequestBytesLimit = StoreOptionTable.LargestRequestBytes;
 
     /// <summary>
-    /// Largest write in bytes, as encoded for the log. Default 1.5 MiB (1572864); 1024 to 12 MiB (12582912).
+    /// The largest write that this member accepts, in bytes as encoded for the log. Default 1.5 MiB (1572864); 1024 to
+    /// 12 MiB (12582912).
     /// </summary>
     public int MaxRequestBytes { get; set; }
 
     /// <summary>
-    /// The most conditions or operations in one list of a transaction that comes through etcd's API
+    /// The maximum number of conditions or operations in one list of a transaction that comes through etcd's API
     /// (<c>--max-txn-ops</c>). Nested transactions share what is left. Default 128; 1 to 10000. It does not limit this
     /// library or Loom.Client, whose transactions may have 50,000 in all.
     /// </summary>
     public int MaxTransactionOperations { get; set; }
 
     /// <summary>
-    /// Memory for records in bytes; older ones are read from disk. Rounded down to a power of two. Default
-    /// 64 MiB (67108864); at least 16 MiB (16777216).
+    /// The memory, in bytes, in which the most recently written values are kept. Older values are read from disk. The
+    /// number is rounded down to a power of two. Default 64 MiB (67108864); at least 16 MiB (16777216).
     /// </summary>
     public long RecordMemoryBytes { get; set; }
 
     /// <summary>
-    /// The most writes between two checkpoints of the data (etcd's <c>--snapshot-count</c>). A restart replays the
-    /// writes after the last checkpoint. One is also taken after 32 MiB of writes, after 10 s with writes, and at a
-    /// clean close. Default 100000; at least 1.
+    /// The maximum number of writes between two checkpoints of the data (etcd's <c>--snapshot-count</c>). A restart
+    /// replays the writes after the last checkpoint. A checkpoint is also taken after 32 MiB of writes, after 10 s with
+    /// writes, and at a clean close. Default 100000; at least 1.
     /// </summary>
     public long SnapshotCount { get; set; }
 
     /// <summary>
-    /// Applied entries that stay in the log behind checkpoints, for members that are a little behind. A member that
-    /// lacks more gets a snapshot. As etcd's <c>--snapshot-catchup-entries</c>. Default 5000; at least 0.
+    /// How many applied entries the log keeps although a checkpoint covers them (etcd's
+    /// <c>--snapshot-catchup-entries</c>). A member that is a little behind catches up from these entries, and one that
+    /// lacks more gets a snapshot. Default 5000; at least 0.
     /// </summary>
     public long SnapshotCatchUpEntries { get; set; }
 
@@ -221,11 +226,11 @@ public sealed class LoomOptions
     public long SnapshotBytesPerSecond { get; set; }
 
     /// <summary>
-    /// Most bytes of state (keys, values and what of the history is not compacted, on one replica), as etcd's
-    /// <c>--quota-backend-bytes</c>. At the limit puts are refused (<see cref="LoomErrorCode.NoSpace"/>) until a tenth
-    /// of it, at most 64 MiB, is free again; deletes, compactions and all else go on. Default 0: 2 GiB. Negative: no
-    /// limit.
-    /// It is the first value of the setting "quota".
+    /// The maximum size of the data on one replica, in bytes (etcd's <c>--quota-backend-bytes</c>). It counts keys,
+    /// values and the history that is not compacted. At the limit, puts fail with <see cref="LoomErrorCode.NoSpace"/>
+    /// until a tenth of the quota, but at most 64 MiB, is free again. Deletes, compactions and all other calls still
+    /// work. Default 0: the quota is 2 GiB. A negative value means no limit. It is the first value of the setting
+    /// "quota".
     /// </summary>
     public long QuotaBytes { get; set; }
 
@@ -237,16 +242,17 @@ public sealed class LoomOptions
     public long MinFreeDiskBytes { get; set; }
 
     /// <summary>
-    /// Bytes of the audit feed that this member keeps in its data directory; older records are deleted. A put takes 71
-    /// bytes, its key and its user's name. They do not count for <see cref="QuotaBytes"/>. 0: this member records
-    /// nothing. Default 0; 0, or at least 1 MiB (1048576).
+    /// How many bytes of the audit feed this member keeps in its data directory. Older records are deleted. The record
+    /// of a put takes 71 bytes plus its key and its user's name, and does not count against <see cref="QuotaBytes"/>.
+    /// With 0, this member records nothing. Default 0; 0, or at least 1 MiB (1048576).
     /// </summary>
     public long AuditRetentionBytes { get; set; }
 
     /// <summary>
-    /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never by age.
-    /// In any case, the oldest history gives way before the quota or the memory runs out. While it is not set and <see cref="AutoCompactionRevisions"/> is, it reads as 0.
-    /// Default 24 h; 0, or at least 1 s. It is the first value of the setting "history".
+    /// How long the history of keys is kept before Loom compacts it (etcd's <c>--auto-compaction-mode periodic</c>).
+    /// With 0, history is never compacted because of its age. In any case, the oldest history is dropped before the
+    /// quota or the memory runs out. If you set <see cref="AutoCompactionRevisions"/> and not this property, it returns
+    /// 0. Default 24 h; 0, or at least 1 s. It is the first value of the setting "history".
     /// </summary>
     public TimeSpan AutoCompactionPeriod
     {
@@ -257,9 +263,9 @@ public sealed class LoomOptions
     }
 
     /// <summary>
-    /// Compacts all but the newest so many revisions by itself, every five minutes, as etcd's <c>--auto-compaction-mode
-    /// revision</c>. 0: never. Not together with a period. Default 0; at least 0. It is the first value of the setting
-    /// "history".
+    /// How many of the newest revisions are kept when Loom compacts the history every five minutes (etcd's
+    /// <c>--auto-compaction-mode revision</c>). With 0, history is not compacted by count. You cannot combine it with
+    /// <see cref="AutoCompactionPeriod"/>. Default 0; at least 0. It is the first value of the setting "history".
     /// </summary>
     public long AutoCompactionRevisions { get; set; }
 
@@ -267,14 +273,15 @@ public sealed class LoomOptions
     /// How long a host (<c>AddLoom</c>) waits for another process to release the data directory, as in an overlapped
     /// restart. The host starts meanwhile and is not ready, and calls of the store fail with
     /// <see cref="LoomErrorCode.Stopped"/>. After this time the host stops with <see cref="LoomErrorCode.CannotOpen"/>.
-    /// 0: its start fails at once, as <c>LoomStore.OpenAsync</c> always does. Default 2 min; 0, or at least 100 ms.
+    /// With 0, the host's start fails at once, as <c>LoomStore.OpenAsync</c> always does. Default 2 min; 0, or at least
+    /// 100 ms.
     /// </summary>
     public TimeSpan DirectoryLockTimeout { get; set; }
 
     /// <summary>
-    /// A watch that asked for progress is told after this time without an event (and up to a tenth more), as with
-    /// etcd's <c>--experimental-watch-progress-notify-interval</c>. Default 10 min;
-    /// 100 ms to 365 days.
+    /// How long a watch that asked for progress notifications goes without an event before it gets one (etcd's
+    /// <c>--experimental-watch-progress-notify-interval</c>). The wait may be up to a tenth longer. Default 10 min; 100
+    /// ms to 365 days.
     /// </summary>
     public TimeSpan WatchProgressInterval { get; set; }
 
@@ -285,16 +292,17 @@ public sealed class LoomOptions
     public TimeSpan AuthTokenTimeToLive { get; set; }
 
     /// <summary>
-    /// Cost of hashing a password, as etcd's <c>--bcrypt-cost</c>: 10 takes about 50 ms, and each more doubles the time.
-    /// Default 10; 4 to 31.
+    /// The bcrypt cost with which passwords are hashed (etcd's <c>--bcrypt-cost</c>). A cost of 10 takes about 50 ms,
+    /// and each increment doubles the time. Default 10; 4 to 31.
     /// </summary>
     public int PasswordCost { get; set; }
 
     /// <summary>
-    /// When this member writes a backup into <see cref="BackupDirectory"/> or <see cref="BackupStorage"/>: an interval such as <c>6h</c>, or a cron
-    /// expression in UTC such as <c>30 2 * * *</c>. A member without a backup, or one that missed a time, takes one when
-    /// it opens. A member without a quorum takes none. With <c>off</c> it takes none either, but knows their place: it
-    /// forms no empty cluster beside them. Default "": no scheduled backups.
+    /// When this member writes a backup into <see cref="BackupDirectory"/> or <see cref="BackupStorage"/>: an interval
+    /// such as <c>6h</c>, or a cron expression in UTC such as <c>30 2 * * *</c>. A member that has no backup, or has
+    /// missed a scheduled time, takes one when it opens. A member without a quorum takes none. With <c>off</c> the
+    /// member takes no backups, but still refuses to form an empty cluster while it finds earlier ones there. Default
+    /// "": no scheduled backups.
     /// </summary>
     public string BackupSchedule { get; set; } = "";
 
@@ -306,7 +314,8 @@ public sealed class LoomOptions
 
     /// <summary>
     /// Where the scheduled backups go in place of <see cref="BackupDirectory"/>, such as a <c>LoomS3Storage</c> of the
-    /// package Loom.S3, or a class that you derive from <see cref="LoomBackupStorage"/>. Members may share it. Default null.
+    /// package Loom.S3, or a class that you derive from <see cref="LoomBackupStorage"/>. Members may share it. Default
+    /// null.
     /// </summary>
     public LoomBackupStorage? BackupStorage { get; set; }
 
@@ -317,21 +326,22 @@ public sealed class LoomOptions
     public string BackupKeyFile { get; set; } = "";
 
     /// <summary>
-    /// How many of its newest scheduled backups this member keeps. It deletes older ones only after a new one has passed
-    /// its test restore. Default 7; 1 to 10000.
+    /// How many of its newest scheduled backups this member keeps. It deletes older ones only after a new one has
+    /// passed its test restore. Default 7; 1 to 10000.
     /// </summary>
     public int BackupKeep { get; set; }
 
     /// <summary>
-    /// This member also keeps the newest backup of each of so many days, in UTC. Days without a backup do not count.
-    /// Default 0; 0 to 10000.
+    /// The number of days (in UTC) for which this member keeps the newest backup of the day, in addition to
+    /// <see cref="BackupKeep"/>. Days without a backup do not count. Default 0; 0 to 10000.
     /// </summary>
     public int BackupKeepDays { get; set; }
 
     /// <summary>
-    /// A backup from which the open fills <see cref="DataDirectory"/>, if that holds no data: a local path, or the
-    /// <c>LoomBackupFile.Path</c> of a backup in <see cref="BackupStorage"/>. Give all voters the same. They form a new cluster, as after
-    /// <c>LoomBackup.RestoreAsync</c>. A backup is not restored again once a later cluster has left backups beside it. Default "".
+    /// A backup that is restored when the store opens, if <see cref="DataDirectory"/> holds no data. It is a local
+    /// path, or the <c>LoomBackupFile.Path</c> of a backup in <see cref="BackupStorage"/>. Give all voters the same
+    /// backup. They form a new cluster, as after <c>LoomBackup.RestoreAsync</c>. A backup is not restored again once a
+    /// later cluster has left backups beside it. Default "".
     /// </summary>
     public string RestoreFrom { get; set; } = "";
 
@@ -343,27 +353,34 @@ public sealed class LoomOptions
     public long RestoreRevisionBump { get; set; } = LoomBackup.DefaultRevisionBump;
 
     /// <summary>
-    /// The ids, in hexadecimal, of earlier clusters whose backups you do not want to restore. A member without data refuses
-    /// to form a new cluster while it finds backups of any other cluster, because its data may just have been lost.
-    /// Default empty.
+    /// The ids, in hexadecimal, of earlier clusters whose backups you do not want to restore. A member without data
+    /// refuses to form a new cluster while it finds backups of any other cluster, because its data may just have been
+    /// lost. Default empty.
     /// </summary>
     public IReadOnlyList<string> IgnoreBackupsOf { get; set; } = [];
 
-    /// <summary>Where the URL in <see cref="RestoreFrom"/> lies; null: in <see cref="BackupStorage"/>.</summary>
+    /// <summary>
+    /// The storage that holds the URL in <see cref="RestoreFrom"/>. If it is null, <see cref="BackupStorage"/> is used.
+    /// </summary>
     internal LoomBackupStorage? RestoreStorage { get; set; }
 
-    /// <summary>Whether the node got a flag of this name; null: these are the options of an application.</summary>
+    /// <summary>
+    /// Returns whether the operator gave the <c>loom</c> node the flag with this name. It is null if an application has
+    /// set these options.
+    /// </summary>
     internal Func<string, bool>? HasFlag { get; set; }
 
     /// <summary>
-    /// For tests: frames received from a datacenter are held, in order per peer, for this time. Default empty.
+    /// For tests: an artificial delay for the frames that arrive from each datacenter. The frames of one peer keep
+    /// their order. Default empty.
     /// </summary>
     internal IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
         new SortedDictionary<string, TimeSpan>(StringComparer.Ordinal);
 
     /// <summary>
     /// How records and typed payloads become JSON. Give every process the same. A trimmed or native program sets the
-    /// <c>Options</c> of its <c>JsonSerializerContext</c>. Default null: as <c>LoomSerializer.Json</c> does, with reflection.
+    /// <c>Options</c> of its <c>JsonSerializerContext</c>. Default null: as <c>LoomSerializer.Json</c> does, with
+    /// reflection.
     /// </summary>
     public JsonSerializerOptions? JsonOptions { get; set; }
 
@@ -373,7 +390,7 @@ public sealed class LoomOptions
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
-    /// <summary>What <see cref="QuotaBytes"/> stands for; 0: no limit.</summary>
+    /// <summary>The quota in bytes that <see cref="QuotaBytes"/> stands for, or 0 if there is no limit.</summary>
     internal long EffectiveQuotaBytes =>
         QuotaBytes switch
         {
@@ -382,11 +399,14 @@ public sealed class LoomOptions
             _ => QuotaBytes,
         };
 
-    /// <summary>For tests: throws in place of a full disk.</summary>
+    /// <summary>
+    /// For tests: is called before disk space is allocated for records, and may throw to simulate a full disk.
+    /// </summary>
     internal Action<long>? BeforeAllocateRecords { get; set; }
 
     /// <summary>
-    /// For the package Loom.Testing: the replica that is used in place of one on a disk. Its type lies on a higher layer.
+    /// For the package Loom.Testing: the replica to use in place of one on a disk. The property cannot name the
+    /// replica's real type, because that belongs to a higher layer.
     /// </summary>
     internal IAsyncDisposable? TestReplica { get; set; }
 
@@ -410,7 +430,7 @@ public sealed class LoomOptions
             ElectionTimeout = ElectionTimeout,
             PlacementGoal = PlacementGoal,
 
-            // The same on every member, whatever its setting: it must take what another member accepted.
+            // The limit ignores MaxRequestBytes, because each member must accept what any other member has accepted.
             MaxProposalBytes = MaxRequestBytesLimit + (512 * 1024),
             SnapshotCount = SnapshotCount,
             SnapshotCatchUpEntries = SnapshotCatchUpEntries,
@@ -426,10 +446,13 @@ public sealed class LoomOptions
             LoggerFactory = LoggerFactory,
         };
 
-    /// <summary>Every fault, as sentences that name the property and the fix; empty when all is well.</summary>
+    /// <summary>
+    /// Returns a sentence for each invalid option, which names the property and the fix. The list is empty if all
+    /// options are valid.
+    /// </summary>
     internal List<string> Errors() =>
         [
-            // The node checks the bounds of its own options too, in the same words.
+            // The Raft node checks the bounds of its own options too, in the same words, so Union drops duplicates.
             .. ToRaft().Errors().Union(StoreOptionTable.All.SelectMany(row => row.Errors(this))),
             .. ReadLeaseText.Errors(ReadLeasePrefixes),
             .. Seeds.Count > 0 && (BackupSchedule.Length > 0 || AuditRetentionBytes > 0)

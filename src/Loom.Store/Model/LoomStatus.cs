@@ -172,10 +172,10 @@ public sealed record LoomStatus
     /// </summary>
     public string? LowDiskReason { get; init; }
 
-    /// <summary>All that the engine reports, for Loom's own server and tests.</summary>
+    /// <summary>The full status of the Raft engine, for Loom's own server and tests.</summary>
     internal RaftNodeStatus Raft { get; }
 
-    /// <summary>The configuration in force here: members, datacenters, roles.</summary>
+    /// <summary>The members, datacenters and roles that this replica currently uses.</summary>
     internal Configuration Configuration { get; init; }
 
     /// <summary>The damaged records of this replica.</summary>

@@ -3,19 +3,23 @@ using Loom.Raft;
 
 namespace Loom.Store.Model;
 
-/// <summary>Faults of the node → exceptions of the store: code, cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// Creates the exceptions that the store throws to its callers, and translates those of the Raft node. Each has an
+/// error code, and a message that gives the cause, the outcome of a write and the fix, in that order.
+/// </summary>
 internal static class NodeErrors
 {
     public const string ImportRuns =
         "An import from etcd has not finished, so the cluster serves no reads, writes or backups. Finish it with loom import; a running etcd needs --switch.";
 
-    /// <summary>What a raise of the feature level costs.</summary>
+    /// <summary>The warning that a raise of the feature level cannot be undone.</summary>
     public const string NoWayBack =
         "A raise cannot be undone. Older versions of Loom can then neither join, nor open a data directory, nor read a new backup.";
 
     /// <summary>
-    /// A caller that cancelled gets the exception that .NET callers expect; of a write it says that the outcome is
-    /// unknown.
+    /// Converts an error of the Raft node into the store's exception. If the caller has cancelled, that is the
+    /// <see cref="OperationCanceledException"/> which .NET callers expect, and for a write its message says whether the
+    /// write may still be applied.
     /// </summary>
     public static Exception Translate(RaftException exception, bool isWrite, CancellationToken cancellationToken)
     {
@@ -68,9 +72,10 @@ internal static class NodeErrors
     public const string ObserverMayHoldMost =
         "If all members are lost, do not restart the observers: they may hold the newest copy. Save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync), and restore that.";
 
-    /// <param name="problem">What the observer has found at its members' addresses.</param>
-    /// <param name="cause">With the outcome.</param>
-    /// <param name="isWrite">The call has an outcome.</param>
+    /// <summary>Returns the NoQuorum error of an observer that has no member to get its data from.</summary>
+    /// <param name="problem">What the observer has found at the addresses of the members.</param>
+    /// <param name="cause">The error of the Raft node, which has the outcome of a write.</param>
+    /// <param name="isWrite">True if the call was a write, so that the message must state its outcome.</param>
     public static LoomException NoSource(string problem, RaftException cause, bool isWrite)
     {
         bool isUnknown = isWrite && cause.Outcome == WriteOutcome.Unknown;
@@ -85,7 +90,10 @@ internal static class NodeErrors
     public const string ApplyNeedsValue =
         "A committed write needs a damaged value, and no member that responds has a good copy. Start the members that are down, and run loom doctor";
 
-    /// <summary>Unknown, because the caller does not learn which branch ran, or what the write replaced.</summary>
+    /// <summary>
+    /// Returns the error for a committed write whose response needs a damaged record. Its outcome is unknown, because
+    /// the caller does not learn which branch ran, or what the write replaced.
+    /// </summary>
     public static OutcomeUnknownException ResponseDamaged(LoomException damage) =>
         new(damage.Code, $"The write was committed, but its response needs a damaged record. {damage.Text}", damage);
 
@@ -95,9 +103,10 @@ internal static class NodeErrors
             $"The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
         );
 
+    /// <summary>Returns the error for a request that needs a higher feature level than the cluster has.</summary>
     /// <param name="level">The feature level of the cluster.</param>
     /// <param name="needed">The level that the request needs.</param>
-    /// <param name="what">The request.</param>
+    /// <param name="what">The words for the request in the message.</param>
     public static LoomException LevelTooLow(int level, int needed, string what) =>
         new(
             LoomErrorCode.FeatureNotSupported,
@@ -164,7 +173,10 @@ internal static class NodeErrors
             $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
-    /// <summary>The alarm NOSPACE has refused a write. Its cause decides what helps.</summary>
+    /// <summary>
+    /// Returns the error for a write that the NOSPACE alarm has refused. The advice depends on whether the quota or a
+    /// call has raised the alarm.
+    /// </summary>
     public static LoomException NoSpaceAlarm(bool isAutomatic, long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,
@@ -185,7 +197,10 @@ internal static class NodeErrors
             $"{why}. Outcome of this write: not applied. Free space on that disk; puts then work again."
         );
 
-    /// <summary>A read of bounded age has asked the leader in vain. The code stays that of the cause.</summary>
+    /// <summary>
+    /// Returns the error for a read with a maximum age, when the replica may be older than that and could not get the
+    /// leader's confirmation. The error keeps the code of <paramref name="cause"/>.
+    /// </summary>
     public static LoomException TooOld(TimeSpan maxAge, TimeSpan? age, LoomException cause) =>
         new(
             cause.Code,

@@ -3,25 +3,34 @@ using Loom.Raft.Options;
 
 namespace Loom.Store.Model;
 
-/// <summary>One option of <see cref="LoomOptions"/>, as a row of <see cref="StoreOptionTable"/>.</summary>
-/// <param name="Entry">Its name, its default, its bounds and its help.</param>
-/// <param name="Flag">The flag of the node that sets it, without dashes; null: there is none.</param>
-/// <param name="Traits">How flags and reports treat it.</param>
+/// <summary>Describes one option of <see cref="LoomOptions"/>, as a row of <see cref="StoreOptionTable"/>.</summary>
+/// <param name="Entry">The option's name, default, bounds and help text.</param>
+/// <param name="Flag">The node's command-line flag that sets the option, without dashes, or null if it has
+/// none.</param>
+/// <param name="Traits">How flags and reports treat the option.</param>
 internal abstract record OptionRow(OptionEntry Entry, string? Flag, OptionTraits Traits)
 {
     public bool Has(OptionTraits trait) => (Traits & trait) != 0;
 
-    /// <summary>Sets the default of a text, a number or a duration. Other options start with their property's value.</summary>
+    /// <summary>
+    /// Sets the option to its default if it is a text, a number or a duration. Other options keep the initial value of
+    /// their property.
+    /// </summary>
     public abstract void SetDefault(LoomOptions options);
 
-    /// <summary>A sentence that names the option and the fix; none when the value is within its bounds.</summary>
+    /// <summary>
+    /// Returns a sentence that names the option and the fix if the value is out of bounds, and otherwise nothing.
+    /// </summary>
     public abstract IEnumerable<string> Errors(LoomOptions options);
 
-    /// <summary>The value, for the reports of a member.</summary>
+    /// <summary>Returns the option's value as text, for the reports of a member.</summary>
     public abstract string Report(LoomOptions options);
 }
 
-/// <summary>A row with the getter and the setter of its property: the native node has no reflection.</summary>
+/// <summary>
+/// An option row with delegates that get and set its property. They replace reflection, which the natively compiled
+/// node does not have.
+/// </summary>
 internal sealed record OptionRow<T>(
     OptionEntry Entry,
     Func<LoomOptions, T> Get,

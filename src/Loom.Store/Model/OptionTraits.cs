@@ -6,16 +6,21 @@ internal enum OptionTraits
 {
     None = 0,
 
-    /// <summary>The flag's text is not simply the value, so the node describes and parses this flag by hand.</summary>
+    /// <summary>
+    /// The flag's text is not simply the option's value, so the node has its own code to describe and parse the flag.
+    /// </summary>
     OwnParser = 1,
 
-    /// <summary>The doctor warns if members differ in it. Options that suit a machine may differ.</summary>
+    /// <summary>
+    /// All members should have the same value, and <c>loom doctor</c> warns if they differ. Options that depend on the
+    /// machine do not have this trait.
+    /// </summary>
     Alike = 2,
 
-    /// <summary>Reports leave it out, because bug reports carry them.</summary>
+    /// <summary>Reports leave the value out, because users attach them to bug reports.</summary>
     Secret = 4,
 
-    // The unit of a flag's number that is written without one.
+    // These give the unit of a number that is passed to the flag without one.
     InBytes = 8,
     InMilliseconds = 16,
     InSeconds = 32,

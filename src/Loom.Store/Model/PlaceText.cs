@@ -1,8 +1,8 @@
 namespace Loom.Store.Model;
 
-/// <summary>A member need not have a datacenter.</summary>
+/// <summary>Formats a member's datacenter for a message. The datacenter may be missing.</summary>
 internal static class PlaceText
 {
-    /// <summary>" in east", or nothing.</summary>
+    /// <summary>Returns a text such as " in east", or an empty text if there is no datacenter.</summary>
     public static string In(string? datacenter) => string.IsNullOrEmpty(datacenter) ? "" : $" in {datacenter}";
 }

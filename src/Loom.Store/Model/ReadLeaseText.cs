@@ -5,18 +5,23 @@ using Loom.Raft.Model;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// The value of the setting "read-leases". It begins with "off", "on" or a duration, and may go on with the key prefixes
-/// that the leases cover, as in "on,config/,flags/".
+/// Parses and formats the value of the setting "read-leases". The value starts with "off", "on" or a duration, and may
+/// continue with the key prefixes that the leases cover, as in "on,config/,flags/".
 /// </summary>
 internal static class ReadLeaseText
 {
-    /// <summary>The leader compares each written key with each prefix.</summary>
+    /// <summary>
+    /// The maximum number of prefixes. It is small, because the leader compares each written key with each prefix.
+    /// </summary>
     public const int MaxPrefixes = 32;
 
-    /// <summary>Characters of all prefixes with their commas. With its duration, the value then fits into a setting.</summary>
+    /// <summary>
+    /// The maximum number of characters of all prefixes with their commas. It leaves space for the duration within the
+    /// length limit of a setting.
+    /// </summary>
     public const int MaxLength = 1000;
 
-    /// <summary>What a user may write.</summary>
+    /// <summary>The description of the allowed values, for help and error messages.</summary>
     public static string Values { get; } =
         $"off, on, or the duration of a lease such as 2s, at most {GoDuration.Write(ClusterSettings.LongestReadLease)}. "
         + $"To lease only some keys, add up to {MaxPrefixes} prefixes, as in on,config/,users/. "
@@ -28,7 +33,10 @@ internal static class ReadLeaseText
             ? Write(ClusterSettings.On, options.ReadLeasePrefixes)
             : ClusterSettings.Off;
 
-    /// <summary>Returns the one way to write a user's value, or null if it is not allowed. Prefixes alone mean "on" for them.</summary>
+    /// <summary>
+    /// Returns the canonical form of a user's value, or null if the value is not allowed. A value that has only
+    /// prefixes means "on" for them.
+    /// </summary>
     public static string? Parse(string text)
     {
         string[] parts = text.Split(',', StringSplitOptions.TrimEntries);
@@ -43,7 +51,9 @@ internal static class ReadLeaseText
         return Write(head, prefixes);
     }
 
-    /// <summary>Returns a sentence with the fix for each fault of <see cref="LoomOptions.ReadLeasePrefixes"/>.</summary>
+    /// <summary>
+    /// Returns a sentence with the fix for each fault of <see cref="LoomOptions.ReadLeasePrefixes"/>.
+    /// </summary>
     public static IEnumerable<string> Errors(IReadOnlyList<string> prefixes)
     {
         const string Option = nameof(LoomOptions.ReadLeasePrefixes);
@@ -68,7 +78,8 @@ internal static class ReadLeaseText
             return "is empty, starts with a space, or has a comma or a control character: give each prefix as a plain text of its own, such as 'config/'";
         }
 
-        // A query reads the records of a map together with its index entries, and apply derives the latter from the former.
+        // A query reads the records of a map together with its index entries, and apply derives the latter from the
+        // former.
         byte[] bytes = Encoding.UTF8.GetBytes(prefix.EndsWith('/') ? prefix : prefix + "/");
         if (MapKeys.PartOf(bytes, out int nameLength) != MapPart.None)
         {
@@ -93,7 +104,9 @@ internal static class ReadLeaseText
             : null;
     }
 
-    /// <summary>Sorts the prefixes, so that members which list them in different orders still agree on the first value.</summary>
+    /// <summary>
+    /// Sorts the prefixes, so that members which list them in different orders still agree on the first value.
+    /// </summary>
     private static string Write(string head, IEnumerable<string> prefixes) =>
         ClusterSettings.JoinScope(head, string.Join(',', prefixes.Distinct().Order(StringComparer.Ordinal)));
 }

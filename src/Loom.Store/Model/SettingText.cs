@@ -4,7 +4,10 @@ using Loom.Raft.Options;
 
 namespace Loom.Store.Model;
 
-/// <summary>The quota and the history as text. Users write it, and the log keeps it: never change its meaning.</summary>
+/// <summary>
+/// Parses and formats the values of the settings "quota" and "history". Users write these texts and the log stores
+/// them, so their meaning must never change.
+/// </summary>
 internal static class SettingText
 {
     public const string NoQuota = "none";
@@ -14,7 +17,7 @@ internal static class SettingText
 
     private const int MaxQuoted = 40;
 
-    // A hundred years: beyond it is a mistake.
+    // A hundred years. A longer period can only be a mistake.
     private const double LongestMilliseconds = 100 * 365.0 * 24 * 3_600_000;
 
     private static readonly (string Name, int Shift)[] Units =
@@ -26,14 +29,16 @@ internal static class SettingText
         ("", 0),
     ];
 
-    /// <param name="bytes">0: no limit.</param>
+    /// <summary>
+    /// Formats a quota in the largest unit that divides it, such as "8GiB". A quota of 0 becomes "none".
+    /// </summary>
     public static string Quota(long bytes)
     {
         (string unit, int shift) = Units.First(unit => bytes % (1L << unit.Shift) == 0);
         return bytes == 0 ? NoQuota : OptionText.Count(bytes >> shift) + unit;
     }
 
-    /// <summary>Bytes, and 0 for no limit; null: the text is no quota.</summary>
+    /// <summary>Returns the quota in bytes, 0 for no limit, or null if the text is not a valid quota.</summary>
     public static long? ParseQuota(string? text)
     {
         if (text is null or NoQuota)
@@ -47,13 +52,19 @@ internal static class SettingText
             : null;
     }
 
-    /// <summary>Zero and 0: all history is kept.</summary>
+    /// <summary>
+    /// Formats how much history is kept, such as "10000-revisions". If both the period and the count are zero, the text
+    /// is "all".
+    /// </summary>
     public static string History((TimeSpan Period, long Revisions) kept) =>
         kept.Revisions > 0 ? OptionText.Count(kept.Revisions) + Revisions
         : kept.Period > TimeSpan.Zero ? GoDuration.Write(kept.Period)
         : AllHistory;
 
-    /// <summary>Null: the text is no amount of history.</summary>
+    /// <summary>
+    /// Returns the period or the number of revisions for which history is kept, or null if the text is not valid. Both
+    /// are zero for "all".
+    /// </summary>
     public static (TimeSpan Period, long Revisions)? ParseHistory(string? text)
     {
         if (text is null or AllHistory)
@@ -70,7 +81,10 @@ internal static class SettingText
         return period >= StoreOptionTable.AutoCompactionPeriod.Least ? (period.Value, 0) : null;
     }
 
-    /// <summary>A caller's text for an error. The error travels in a header, which clients limit.</summary>
+    /// <summary>
+    /// Quotes a caller's text for an error message. It shortens a long text, because the error travels in a header
+    /// whose size clients limit.
+    /// </summary>
     public static string Quoted(string text) => text.Length > MaxQuoted ? $"'{text[..MaxQuoted]}...'" : $"'{text}'";
 
     private static long? Positive(string digits) =>

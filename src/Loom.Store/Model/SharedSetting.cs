@@ -4,12 +4,19 @@ using Loom.Raft.Options;
 
 namespace Loom.Store.Model;
 
-/// <summary>One setting of the cluster (E13). <see cref="All"/> is the only list of them.</summary>
-/// <param name="Name">In the log, and for users.</param>
-/// <param name="Source">The flags and the options that give its first value.</param>
-/// <param name="Values">What a user may write.</param>
-/// <param name="Own">The value that a member's options give it.</param>
-/// <param name="Parse">The one way to write a user's value; null: it is not allowed.</param>
+/// <summary>
+/// Describes one setting that all members of a cluster share (rule E13). <see cref="All"/> is the only list of these
+/// settings.
+/// </summary>
+/// <remarks>
+/// The members' options give a setting only its first value. After that, the value is stored in the replicated
+/// configuration and overrules the options. Where the configuration lacks a setting, each member uses its own options.
+/// </remarks>
+/// <param name="Name">The name of the setting, both in the log and for users.</param>
+/// <param name="Source">The flags and the options that give the first value, separated by commas.</param>
+/// <param name="Values">The description of the allowed values, for users.</param>
+/// <param name="Own">Returns the value that a member's options give the setting.</param>
+/// <param name="Parse">Returns the canonical form of a user's value, or null if the value is not allowed.</param>
 internal sealed record SharedSetting(
     string Name,
     string Source,
@@ -27,7 +34,9 @@ internal sealed record SharedSetting(
             ReadLeaseText.Parse
         );
 
-    /// <summary>No option gives it, because few clusters need it.</summary>
+    /// <summary>
+    /// The setting for the shortest duration of a read lease. It has no option, because few clusters need it.
+    /// </summary>
     public static SharedSetting ReadLeaseFloor { get; } =
         new(
             ClusterSettings.ReadLeaseFloor,
@@ -94,7 +103,10 @@ internal sealed record SharedSetting(
             text => text.Length <= ClusterSettings.MaxLength ? string.Join(',', ClusterSettings.Names(text)) : null
         );
 
-    /// <summary>No option gives it: a member offers the newest level that it speaks.</summary>
+    /// <summary>
+    /// The setting for the cluster's feature level. It has no option: each member offers the newest level that it
+    /// supports.
+    /// </summary>
     public static SharedSetting Level { get; } =
         new(
             ClusterSettings.Level,
@@ -107,13 +119,14 @@ internal sealed record SharedSetting(
     public static IReadOnlyList<SharedSetting> All { get; } =
     [ReadLeases, ReadLeaseFloor, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters, Level];
 
-    /// <summary>The flags that give its first value, without their dashes.</summary>
+    /// <summary>The node's flags that give this setting its first value, without their dashes.</summary>
     private IEnumerable<string> Flags =>
         ClusterSettings.Names(Source).Where(name => name[0] == '-').Select(name => name.TrimStart('-'));
 
     /// <summary>
-    /// What a member offers as first values. The goal is fixed when the cluster forms. A value that the text cannot
-    /// express stays an option of this member.
+    /// Returns the first values that a member offers when its cluster forms, as "name=value". It leaves out the
+    /// placement goal, which is part of the initial list of members. It also leaves out a value that the setting's text
+    /// cannot express, which so remains an option of this member only.
     /// </summary>
     public static string[] FirstValues(LoomOptions options) =>
         [
@@ -121,7 +134,10 @@ internal sealed record SharedSetting(
                 .Select(one => $"{one.Name}={one.Own(options)}"),
         ];
 
-    /// <summary>The settings that the operator has chosen: by a flag of the node, or by an option that is not its default.</summary>
+    /// <summary>
+    /// Returns the settings that the operator has chosen explicitly, by a flag of the node or by an option that differs
+    /// from its default.
+    /// </summary>
     public static IEnumerable<SharedSetting> Chosen(LoomOptions options) =>
         All.Where(one =>
             one != Level
@@ -130,10 +146,14 @@ internal sealed record SharedSetting(
             )
         );
 
-    /// <summary>The settings of a backup that a cluster of these members keeps (S8), as "name=value".</summary>
+    /// <summary>
+    /// Returns the settings of a backup that a restored cluster keeps, as "name=value" (rule S8).
+    /// <paramref name="list"/> has the members of the new cluster.
+    /// </summary>
     public static string[] Kept(Configuration backup, Configuration list, LoomOptions options)
     {
-        // The goal is part of the list. Voters in one datacenter could commit nothing under the stricter one.
+        // The backup's goal is kept only if the operator has chosen none, and the voters span several datacenters.
+        // Voters in one datacenter could commit nothing under the stricter goal.
         bool keepsGoal =
             !Chosen(options).Contains(Goal)
             && list.Voters.Select(id => list.Find(id)!.Datacenter).Distinct(StringComparer.Ordinal).Count() > 1;
@@ -145,7 +165,9 @@ internal sealed record SharedSetting(
         ];
     }
 
-    /// <summary>A member's options, with the cluster's values in place of its own.</summary>
+    /// <summary>
+    /// Returns a copy of a member's options in which the cluster's settings replace the member's own values.
+    /// </summary>
     public static LoomOptions InForce(Configuration cluster, LoomOptions own)
     {
         LoomOptions options = own.Copy();
@@ -168,13 +190,14 @@ internal sealed record SharedSetting(
         return options;
     }
 
-    /// <summary>The settings for which the cluster has another value than these options give.</summary>
+    /// <summary>Returns the settings for which the cluster has another value than the member's options give.</summary>
     public static IEnumerable<SharedSetting> Differing(Configuration cluster, LoomOptions own)
     {
         LoomOptions inForce = InForce(cluster, own);
         return All.Where(one => one.Own(own) != one.Own(inForce));
     }
 
+    /// <summary>Returns the setting with this name.</summary>
     /// <exception cref="LoomException">InvalidRequest: there is no such setting.</exception>
     public static SharedSetting Named(string name) =>
         All.FirstOrDefault(one => one.Name == name)
@@ -183,7 +206,10 @@ internal sealed record SharedSetting(
             $"The cluster has no setting {SettingText.Quoted(name)}. Nothing was changed. Its settings are: {string.Join(", ", All.Select(one => one.Name))}."
         );
 
-    /// <summary>The value that a member with these options goes by.</summary>
+    /// <summary>
+    /// Describes this setting with the value that a member uses: the cluster's value if there is one, and otherwise
+    /// that of the member's options.
+    /// </summary>
     public ClusterSetting Describe(Configuration cluster, LoomOptions own) =>
         new()
         {

@@ -5,15 +5,16 @@ using static Loom.Store.Model.OptionTraits;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// One row for each option of <see cref="LoomOptions"/>. Defaults, checks, the keys of configuration, the node's flags,
-/// the reports of a member and the pages all loop over <see cref="All"/>. A new option needs its property and a row.
+/// The table of all options, with one row for each property of <see cref="LoomOptions"/>. Defaults, validation,
+/// configuration keys, the node's flags, a member's reports and the documentation are all derived from
+/// <see cref="All"/>. So a new option needs only its property and a row.
 /// </summary>
 internal static class StoreOptionTable
 {
-    // A constant, because LoomOptions makes it public.
+    // This must be a constant, because a public constant of LoomOptions has its value.
     public const int LargestRequestBytes = 12 << 20;
 
-    /// <summary>What a <see cref="LoomOptions.QuotaBytes"/> of 0 stands for.</summary>
+    /// <summary>The default quota in bytes, which applies when <see cref="LoomOptions.QuotaBytes"/> is 0.</summary>
     public const long UsualQuotaBytes = 2L << 30;
 
     // These entries have names, because other code needs their bounds.

@@ -1,4 +1,4 @@
 namespace Loom.Store.Model;
 
-/// <summary>A token, by its digest, with all that members know of it.</summary>
+/// <summary>An authentication token that is in use: its digest, and what the members know about it.</summary>
 internal readonly record struct TokenUse(ReadOnlyMemory<byte> Digest, KnownToken Token);

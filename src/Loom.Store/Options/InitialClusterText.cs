@@ -1,17 +1,18 @@
 namespace Loom.Store.Options;
 
 /// <summary>
-/// The text of <c>--initial-cluster</c>: <c>name@datacenter=url</c>, <c>name@datacenter/standby=url</c>, or etcd's
-/// plain <c>name=url</c> (each member is then its own datacenter, as in <c>name/standby=url</c>). A name may come
-/// several times, with one URL each.
+/// Parses the list of members in <c>--initial-cluster</c>. An entry is <c>name@datacenter=url</c>,
+/// <c>name@datacenter/standby=url</c>, or etcd's plain <c>name=url</c>. A member without a datacenter, also in
+/// <c>name/standby=url</c>, is a datacenter of its own. A name may appear several times, with one URL each.
 /// </summary>
 internal static class InitialClusterText
 {
     private const string Standby = "/standby";
 
-    /// <param name="setting">What messages call the list.</param>
-    /// <param name="text">The list.</param>
-    /// <exception cref="ConfigurationException">It contradicts itself.</exception>
+    /// <summary>Returns the members that a list names.</summary>
+    /// <param name="setting">The name of the flag or configuration key, for error messages.</param>
+    /// <param name="text">The entries, separated by commas.</param>
+    /// <exception cref="ConfigurationException">The list is malformed, or contradicts itself.</exception>
     public static IReadOnlyList<InitialMember> Parse(string setting, string text)
     {
         List<InitialMember> members = new();
@@ -67,7 +68,8 @@ internal static class InitialClusterText
         int at = who.IndexOf('@', StringComparison.Ordinal);
         if (at < 0)
         {
-            // Without a datacenter a standby may be written, too: else it would be a voter whose name ends so.
+            // "/standby" is allowed without a datacenter too. Otherwise it would silently become part of a voter's
+            // name.
             bool isStandby = who.EndsWith(Standby, StringComparison.Ordinal) && who.Length > Standby.Length;
             string plain = isStandby ? who[..^Standby.Length] : who;
             return new InitialMember(plain, plain, isStandby ? MemberRole.Standby : MemberRole.Voter, [url]);

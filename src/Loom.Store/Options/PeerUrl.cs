@@ -1,9 +1,12 @@
 namespace Loom.Store.Options;
 
-/// <summary>Checks the URLs that members and clients listen on or are told.</summary>
+/// <summary>Validates the URLs on which members listen, and those at which members and clients reach them.</summary>
 internal static class PeerUrl
 {
-    /// <summary>The URL in the form host and port that all members write alike.</summary>
+    /// <summary>
+    /// Validates a URL, and returns it in the canonical form <c>scheme://host:port</c>, so that all members write it
+    /// alike. An error message names <paramref name="setting"/>.
+    /// </summary>
     public static string Check(string setting, string text)
     {
         if (text.StartsWith("unix", StringComparison.OrdinalIgnoreCase))
@@ -31,7 +34,9 @@ internal static class PeerUrl
         return $"{uri.Scheme}://{uri.Authority}{(uri.IsDefaultPort ? $":{uri.Port}" : "")}";
     }
 
-    /// <summary>URLs separated by commas, checked.</summary>
+    /// <summary>
+    /// Validates URLs that are separated by commas, and returns their canonical forms without duplicates.
+    /// </summary>
     public static IReadOnlyList<string> CheckAll(string setting, string text) =>
         [
             .. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)

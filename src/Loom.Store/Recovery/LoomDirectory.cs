@@ -6,14 +6,17 @@ using Loom.Store.Storage;
 namespace Loom.Administration;
 
 /// <summary>
-/// Looks at the data directory of a member that does not run: every checksum, and whether a member would start from it.
-/// Nothing is changed.
+/// Inspects the data directory of a stopped member without changing it. It verifies every checksum, and tells whether a
+/// member could start from the directory.
 /// </summary>
 internal static class LoomDirectory
 {
-    /// <summary>Reads the whole directory: as long as its files take. What is damaged is in the report.</summary>
-    /// <exception cref="LoomException">CannotOpen: a member runs in it, it is no data directory, or it has another
-    /// format.</exception>
+    /// <summary>
+    /// Reads and verifies all files of a data directory, which takes time in proportion to their size. Damage is listed
+    /// in the report, and not thrown.
+    /// </summary>
+    /// <exception cref="LoomException">CannotOpen: a member is running in the directory, or it is no data directory, or
+    /// it has another format.</exception>
     public static LoomDirectoryReport Verify(string path)
     {
         try
@@ -54,8 +57,8 @@ internal static class LoomDirectory
     }
 
     /// <summary>
-    /// The events that the member of a directory has kept, the oldest first: 1,000 at most. Damaged ones are left out.
-    /// Their member and datacenter are empty. It also works while the member runs.
+    /// Returns the events that the member of a directory has recorded, oldest first, and at most 1,000. Damaged events
+    /// are left out, and the member and datacenter of each event are empty. It also works while the member runs.
     /// </summary>
     /// <exception cref="IOException">The directory has no file of events, or the file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not read the file.</exception>
@@ -65,7 +68,10 @@ internal static class LoomDirectory
         return [.. file.Peek().OfType<KeptEvent>().OrderBy(kept => kept.Number).Select(kept => kept.Show("", ""))];
     }
 
-    /// <summary>Why no member would start from it; null: it would, from what <paramref name="start"/> says.</summary>
+    /// <summary>
+    /// Returns why no member could start from the directory, or null if one could. In that case
+    /// <paramref name="start"/> describes what it would start from.
+    /// </summary>
     private static string? ProblemOf(
         string path,
         RaftDirectoryReport raft,
@@ -130,7 +136,10 @@ internal static class LoomDirectory
             : $"{missing}, and in a cluster of one there is no member to take a state from: restore a backup";
     }
 
-    /// <summary>L9: a state that the log does not lead to.</summary>
+    /// <summary>
+    /// Returns a message if the log does not contain the checkpoint's last entry with the same term (rule L9), and
+    /// otherwise null.
+    /// </summary>
     private static string? LostTail(RaftLogReport log, CheckpointReport newest)
     {
         if (newest.Index > log.LastIndex)

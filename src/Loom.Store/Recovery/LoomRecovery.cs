@@ -9,19 +9,21 @@ using Loom.Store.Storage;
 namespace Loom.Administration;
 
 /// <summary>
-/// Begins a new cluster from what a lost one has left, when no quorum of its data directories is left. The directories
-/// are only read.
+/// Starts a new cluster from the data directories that a lost cluster has left, when they no longer make a quorum. It
+/// only reads those directories.
 /// </summary>
 internal static class LoomRecovery
 {
     /// <summary>
-    /// Reads the data directory of a member that does not run, and applies its log in memory up to the last entry. What
-    /// is damaged is in <see cref="LoomSurvivor.Problem"/>.
+    /// Reads the data directory of a stopped member, and applies its log in memory up to the last entry. Damage is
+    /// reported in <see cref="LoomSurvivor.Problem"/>, and not thrown.
     /// </summary>
-    /// <param name="path">The directory.</param>
-    /// <param name="beside">Directories of other members. They give the entries and records that are damaged here.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="LoomException">CannotOpen: a member runs in it, or it is no data directory.</exception>
+    /// <param name="path">The path of the data directory.</param>
+    /// <param name="beside">The directories of other members, which supply the entries and records that are damaged in
+    /// this one.</param>
+    /// <param name="cancellationToken">Cancels the work.</param>
+    /// <exception cref="LoomException">CannotOpen: a member is running in the directory, or it is no data
+    /// directory.</exception>
     public static LoomSurvivor Examine(
         string path,
         IEnumerable<string>? beside = null,
@@ -64,26 +66,27 @@ internal static class LoomRecovery
     }
 
     /// <summary>
-    /// Writes the state at the end of the best directory's log to a backup, and restores that into a new data directory
-    /// (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>). The new cluster has a later epoch, and another one than a cluster that is made
-    /// of another member's directory. Killed at any moment, it can be called again: it then goes on with a whole backup,
-    /// and makes the new directory anew.
+    /// Writes the state at the end of the best directory's log to a backup, and restores that backup into a new data
+    /// directory (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>).
     /// </summary>
-    /// <param name="plan">
-    /// Made of all that is left. Its best directory must be on this machine, and as it was examined. It stays as it is.
-    /// What of it is damaged is left out.
-    /// </param>
-    /// <param name="backup">
-    /// The file for the backup. Further members of the new cluster are restored from it. One that is there must hold the
-    /// same state. It is encrypted if <paramref name="options"/> has a <see cref="LoomOptions.BackupKeyFile"/>.
-    /// </param>
-    /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
-    /// anything, except what an interrupted call left.</param>
-    /// <param name="revisionBump">As <see cref="LoomRestoreOptions.RevisionBump"/> describes it.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="LoomException">TargetExists: the directory or the backup holds something else. CannotOpen: the
-    /// plan has an obstacle (<see cref="LoomRecoveryPlan.Obstacle"/>), the directory has changed, or a member runs in
-    /// it.</exception>
+    /// <remarks>
+    /// The new cluster has a later epoch, which also differs from that of a cluster recovered from another member's
+    /// directory. If the process is killed at any moment, call this method again. It then reuses a complete backup, and
+    /// creates the new directory again.
+    /// </remarks>
+    /// <param name="plan">The plan made from all surviving directories. Its best directory must be on this machine, and
+    /// unchanged since it was examined. That directory is not changed, and its damaged parts are left out.</param>
+    /// <param name="backup">The path of the backup file, from which further members of the new cluster are restored. An
+    /// existing file must hold the same state. It is encrypted if <paramref name="options"/> has a
+    /// <see cref="LoomOptions.BackupKeyFile"/>.</param>
+    /// <param name="options">The options with which the new member will be opened.
+    /// <see cref="LoomOptions.DataDirectory"/> must hold nothing but what an interrupted call has left.</param>
+    /// <param name="revisionBump">By how much the revision is raised
+    /// (<see cref="LoomRestoreOptions.RevisionBump"/>).</param>
+    /// <param name="cancellationToken">Cancels the recovery.</param>
+    /// <exception cref="LoomException">TargetExists: the new directory or the backup file holds something else.
+    /// CannotOpen: the plan has an obstacle (<see cref="LoomRecoveryPlan.Obstacle"/>), or the best directory has
+    /// changed, or a member is running in it.</exception>
     /// <exception cref="IOException">A file cannot be written.</exception>
     public static async Task<LoomRestoreReport> RecoverAsync(
         LoomRecoveryPlan plan,
@@ -151,7 +154,10 @@ internal static class LoomRecovery
         }
     }
 
-    /// <summary>Two survivors, each looked at alone, would make two clusters. So every member is accounted for.</summary>
+    /// <summary>
+    /// Returns the best directory, or throws if the plan has an obstacle. Every member must be accounted for, because
+    /// two survivors that are each recovered alone would make two clusters.
+    /// </summary>
     private static LoomSurvivor RequireNoObstacle(LoomRecoveryPlan plan) =>
         plan.Obstacle switch
         {
@@ -165,7 +171,10 @@ internal static class LoomRecovery
             _ => throw Refused("No directory is in order. Restore a backup, or accept the risk (LoomRecoveryPlan.Of)."),
         };
 
-    /// <summary>A member has run in it since, or the path means another directory on this machine.</summary>
+    /// <summary>
+    /// Throws if the directory does not hold what was examined. A member may have run in it since, or the path may mean
+    /// another directory on this machine.
+    /// </summary>
     private static void RequireSame(LoomSurvivor best, RaftReplay found)
     {
         if (
@@ -179,7 +188,10 @@ internal static class LoomRecovery
         }
     }
 
-    /// <summary>Nothing is written into a directory that was the last one of a cluster.</summary>
+    /// <summary>
+    /// Throws if the target lies inside the source, because nothing may be written into what may be the last directory
+    /// of a cluster.
+    /// </summary>
     private static void RequireOutside(string source, string target)
     {
         string inside = Path.TrimEndingDirectorySeparator(Path.GetFullPath(source)) + Path.DirectorySeparatorChar;
@@ -235,8 +247,9 @@ internal static class LoomRecovery
         );
 
     /// <summary>
-    /// Two clusters may be made of two directories by mistake. The members' places in their configuration tell the epochs
-    /// apart. It stands in the backup, so that all members that are restored from it agree.
+    /// Returns the state's header with its epoch raised by the member's position in the configuration. So two clusters
+    /// that are recovered from two directories by mistake get different epochs. The epoch is stored in the backup, so
+    /// that all members restored from it agree.
     /// </summary>
     private static ReadOnlyMemory<byte> WithEpochOf(RaftReplay replay, ReadOnlyMemory<byte> encoded)
     {

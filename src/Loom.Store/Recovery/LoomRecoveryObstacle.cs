@@ -2,14 +2,14 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Administration;
 
-/// <summary>What stands against a new cluster that begins from surviving data directories.</summary>
+/// <summary>The reason why no new cluster may be started from the surviving data directories.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LoomRecoveryObstacle>))]
 internal enum LoomRecoveryObstacle
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>There is no obstacle.</summary>
     None,
 
-    /// <summary>No directory is in order.</summary>
+    /// <summary>Every directory is damaged or out of date.</summary>
     NoDirectory,
 
     /// <summary>A quorum is left. Its members only have to be started, and nothing is lost.</summary>

@@ -1,63 +1,71 @@
 namespace Loom.Administration;
 
 /// <summary>
-/// Which of the surviving data directories a new cluster should begin from, and what that may cost. Decides only by what
-/// the directories say, so they may stand on different machines.
+/// Decides from which of the surviving data directories a new cluster should start, and which writes that may lose. It
+/// uses only the reports of the directories, so they may be on different machines.
 /// </summary>
+/// <remarks>
+/// A directory is "in order" if it has no <see cref="LoomSurvivor.Problem"/>: it is neither damaged nor an old copy.
+/// </remarks>
 internal sealed record LoomRecoveryPlan
 {
     /// <summary>
-    /// The directories in the order in which they were given. One that another shows to be an old copy has a
-    /// <see cref="LoomSurvivor.Problem"/> here.
+    /// The directories, in the order in which they were given. A directory that another one shows to be an old copy has
+    /// a <see cref="LoomSurvivor.Problem"/> here.
     /// </summary>
     public IReadOnlyList<LoomSurvivor> Survivors { get; init; } = [];
 
     /// <summary>
-    /// The directory that holds most, as an election would decide: by the term of the last entry, then by its index.
-    /// Null: none may be chosen.
+    /// The directory with the most recent log, or null if none may be chosen. Logs are compared as in an election: by
+    /// the term of the last entry, then by its index.
     /// </summary>
     public LoomSurvivor? Best { get; init; }
 
-    /// <summary>Directories that hold more than the best one, and are damaged or out of date.</summary>
+    /// <summary>
+    /// The directories that hold more than the best one, but were not chosen because they are damaged or out of date.
+    /// </summary>
     public IReadOnlyList<LoomSurvivor> PassedOver { get; init; } = [];
 
-    /// <summary>Names of the voters of which no directory is there that is in order.</summary>
+    /// <summary>The names of the voters that have no undamaged, up-to-date directory among the survivors.</summary>
     public IReadOnlyList<string> Missing { get; init; } = [];
 
     /// <summary>
-    /// Names of the members of which no directory was examined, not even a damaged one; standbys too. One of them may hold
-    /// more than the best.
+    /// The names of the members, including standbys, of which no directory was examined, not even a damaged one. Any of
+    /// them may hold more than the best directory.
     /// </summary>
     public IReadOnlyList<string> NotExamined { get; init; } = [];
 
     /// <summary>
-    /// Names of the members that may hold more than the best directory, for all that is known. No directory of theirs is
-    /// in order, and they were not named as lost. No cluster begins while there is one.
+    /// The names of the members that may hold more than the best directory. They have no usable directory here, and the
+    /// operator has not named them as lost. No cluster may start while this list is not empty.
     /// </summary>
     public IReadOnlyList<string> Open { get; init; } = [];
 
     /// <summary>
-    /// The missing voters could acknowledge writes alone. So writes after <see cref="CommittedRevision"/> may be lost.
+    /// Whether the missing voters could have acknowledged writes on their own. Writes after
+    /// <see cref="CommittedRevision"/> may then be lost.
     /// </summary>
     public bool MayLose { get; init; }
 
     /// <summary>
-    /// The directories that are in order belong to a quorum: their members only have to be started, and nothing is lost.
+    /// Whether the undamaged, up-to-date directories make a quorum. Their members then only have to be started, and
+    /// nothing is lost.
     /// </summary>
     public bool HasQuorum { get; init; }
 
-    /// <summary>Every write up to this revision is in the best directory.</summary>
+    /// <summary>The revision up to which the best directory is known to hold every write.</summary>
     public long CommittedRevision { get; init; }
 
-    /// <summary>What stands against a new cluster.</summary>
+    /// <summary>The reason why no new cluster may be started, if there is one.</summary>
     public LoomRecoveryObstacle Obstacle { get; init; }
 
-    /// <summary>Compares directories of one cluster.</summary>
-    /// <param name="survivors">All that are left.</param>
-    /// <param name="lost">Names of the members that are lost for good, so that nothing can say what they held.</param>
-    /// <param name="acceptRisk">Why a damaged or outdated directory may be the best one, and why a cluster may begin
-    /// although a quorum is left. Null: neither may.</param>
-    /// <exception cref="LoomException">CannotOpen: they are of different clusters.</exception>
+    /// <summary>Compares the directories of one cluster, and returns the plan for its recovery.</summary>
+    /// <param name="survivors">All directories that are left.</param>
+    /// <param name="lost">The names of the members that are lost for good, so that it cannot be known what they
+    /// held.</param>
+    /// <param name="acceptRisk">The operator's reason for accepting a damaged or outdated directory as the best one,
+    /// and for starting a new cluster although a quorum is left. If it is null, neither is allowed.</param>
+    /// <exception cref="LoomException">CannotOpen: the directories belong to different clusters.</exception>
     public static LoomRecoveryPlan Of(
         IReadOnlyCollection<LoomSurvivor> survivors,
         IReadOnlyCollection<string>? lost = null,

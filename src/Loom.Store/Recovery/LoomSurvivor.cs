@@ -4,73 +4,83 @@ using Loom.Raft;
 namespace Loom.Administration;
 
 /// <summary>
-/// What one data directory of a stopped member would give if a new cluster began from it: the state at the end of its
-/// log.
+/// Describes the data directory of a stopped member, and the state at the end of its log. A new cluster that is
+/// recovered from this directory would start with that state.
 /// </summary>
 internal sealed record LoomSurvivor
 {
-    /// <summary>The directory.</summary>
+    /// <summary>The full path of the data directory.</summary>
     public required string Path { get; init; }
 
-    /// <summary>The machine on which it was examined.</summary>
+    /// <summary>The name of the machine on which the directory was examined.</summary>
     public required string Machine { get; init; }
 
-    /// <summary>Name of the member; where the identity is damaged, its id.</summary>
+    /// <summary>The name of the member, or its id if the identity file is damaged.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The member.</summary>
+    /// <summary>The id of the member.</summary>
     public MemberId Member { get; init; }
 
-    /// <summary>Its cluster; 0: none that can be told.</summary>
+    /// <summary>The id of the member's cluster, or 0 if it cannot be determined.</summary>
     public ulong ClusterId { get; init; }
 
-    /// <summary>Token of its cluster; null: the identity is damaged.</summary>
+    /// <summary>The token of the member's cluster, or null if the identity file is damaged.</summary>
     public string? Token { get; init; }
 
     /// <summary>
-    /// The newest configuration in its log; null: there is no state that can be used. Of a damaged log it is the member
-    /// alone.
+    /// The newest configuration in the directory's log, or null if the directory has no usable state. If the log is
+    /// damaged, the configuration has only this member.
     /// </summary>
     public Configuration? Configuration { get; init; }
 
-    /// <summary>Its log can be read, so the other members are in <see cref="Configuration"/>.</summary>
+    /// <summary>Whether the log can be read, so that <see cref="Configuration"/> has the other members too.</summary>
     public bool KnowsMembers { get; init; }
 
-    /// <summary>Term of the last entry. In an election, the member with the higher one wins.</summary>
+    /// <summary>The term of the last log entry. As in an election, the directory with the higher term wins.</summary>
     public long LastTerm { get; init; }
 
-    /// <summary>Index of the last entry. In an election, it decides between equal terms.</summary>
+    /// <summary>The index of the last log entry. As in an election, it decides between equal terms.</summary>
     public long LastIndex { get; init; }
 
-    /// <summary>When the log was last written, by the clock of the machine. Each start of the member writes it,
-    /// too.</summary>
+    /// <summary>
+    /// When the log was last written, by the clock of its machine. Each start of the member also writes the log.
+    /// </summary>
     public DateTimeOffset Written { get; init; }
 
-    /// <summary>Revision at the last entry.</summary>
+    /// <summary>The revision of the store after the last log entry.</summary>
     public long Revision { get; init; }
 
-    /// <summary>Up to this revision the member knew that the cluster had committed every write.</summary>
+    /// <summary>The revision up to which the member knew that the cluster had committed every write.</summary>
     public long CommittedRevision { get; init; }
 
-    /// <summary>Live keys at the last entry.</summary>
+    /// <summary>The number of keys that exist after the last log entry.</summary>
     public long Keys { get; init; }
 
-    /// <summary>Epoch of the state (<see cref="LoomStatus.Epoch"/>).</summary>
+    /// <summary>The epoch of the state (<see cref="LoomStatus.Epoch"/>).</summary>
     public long Epoch { get; init; }
 
-    /// <summary>The starts that it remembers; null: they are not known.</summary>
+    /// <summary>
+    /// The starts of members that the directory remembers, or null if they are not known. They reveal old copies of
+    /// other directories.
+    /// </summary>
     public RaftStartsReport? Starts { get; init; }
 
-    /// <summary>Why the directory is not chosen unless the operator accepts that; null: it is in order.</summary>
+    /// <summary>
+    /// What is wrong with the directory, or null if nothing is. A directory with a problem is chosen only if the
+    /// operator accepts the risk.
+    /// </summary>
     public string? Problem { get; init; }
 
-    /// <summary>Its state needs parts of other directories, or of what it has given up. Its member may not start with it.</summary>
+    /// <summary>
+    /// Whether the state needs parts of other directories, or records that this member has given up. The member itself
+    /// may then be unable to start from this directory.
+    /// </summary>
     public bool IsJoined { get; init; }
 
     /// <summary>The other directories that were examined with it, on the same machine.</summary>
     [JsonIgnore]
     public IReadOnlyList<string> Beside { get; init; } = [];
 
-    /// <summary>Whether there is a state to begin from.</summary>
+    /// <summary>Whether the directory has a state from which a cluster could start.</summary>
     public bool HasState => Configuration is not null;
 }

@@ -1,12 +1,14 @@
 namespace Loom.Administration;
 
 /// <summary>
-/// Finds surviving directories that cannot say what their member has acknowledged (E1, S8). Each of them is in order
-/// when it is looked at alone: only another directory shows it.
+/// Finds surviving directories that are old copies, and so may lack writes that their member has acknowledged (rules E1
+/// and S8). Such a directory looks healthy on its own, and only a comparison with another directory reveals it.
 /// </summary>
 internal static class OldCopies
 {
-    /// <summary>The same directories in the same order, and each old copy with a problem.</summary>
+    /// <summary>
+    /// Returns the same directories in the same order, with a <see cref="LoomSurvivor.Problem"/> set on each old copy.
+    /// </summary>
     public static LoomSurvivor[] Mark(IReadOnlyCollection<LoomSurvivor> survivors) =>
         [
             .. survivors.Select(one =>
@@ -36,7 +38,11 @@ internal static class OldCopies
     private static bool LacksEntries(LoomSurvivor one, LoomSurvivor other) =>
         one.Member == other.Member && (one.LastTerm, one.LastIndex).CompareTo((other.LastTerm, other.LastIndex)) < 0;
 
-    /// <summary>Two directories came for one place, and both have its id. Only a voter's pin is surely committed.</summary>
+    /// <summary>
+    /// Returns whether another directory's configuration pins a different directory for this member. That happens when
+    /// two directories have joined for one place, and both have its id. Only voters are checked, because only a voter's
+    /// pin is surely committed.
+    /// </summary>
     private static bool IsNotPinned(LoomSurvivor one, LoomSurvivor other) =>
         one.Starts is { } own
         && other.KnowsMembers

@@ -3,8 +3,8 @@ using Loom.Raft;
 namespace Loom.Administration;
 
 /// <summary>
-/// The voters of a cluster of which only some directories are left: who is missing, and what the missing ones could
-/// decide alone.
+/// Works out, for a cluster of which only some directories are left, which members are missing, and whether the missing
+/// voters could have committed writes on their own.
 /// </summary>
 internal sealed class SurvivingVoters
 {
@@ -12,15 +12,16 @@ internal sealed class SurvivingVoters
     private readonly MemberId[] sound;
     private readonly MemberId[] starting;
 
-    /// <param name="best">The directory from which a new cluster would begin.</param>
-    /// <param name="ranked">All that have a state, the one that holds most first.</param>
+    /// <summary>Collects the configurations that the cluster may have had last.</summary>
+    /// <param name="best">The directory from which a new cluster would start.</param>
+    /// <param name="ranked">All directories that have a state, the one with the most recent log first.</param>
     public SurvivingVoters(LoomSurvivor best, LoomSurvivor[] ranked)
     {
         sound = [.. ranked.Where(one => one.Problem is null).Select(one => one.Member)];
         starting = [.. ranked.Where(one => one is { Problem: null, IsJoined: false }).Select(one => one.Member)];
 
-        // A damaged directory that holds more may tell of later voters. A damaged log tells of none: then the next
-        // directory does.
+        // A damaged directory that ranks above the best one may know later voters. An unreadable log knows no members,
+        // so the next directory is used if none of these has a readable one.
         int upTo = Array.IndexOf(ranked, best) + 1;
         known = [.. ranked[..upTo].Where(one => one.KnowsMembers).Select(one => one.Configuration!)];
         known =
@@ -29,7 +30,9 @@ internal sealed class SurvivingVoters
                 : [.. ranked.Where(one => one.KnowsMembers).Take(1).Select(one => one.Configuration!)];
     }
 
-    /// <summary>The members whose directories are in order elect and commit, by the newest configuration.</summary>
+    /// <summary>
+    /// Whether the members with healthy directories could elect a leader and commit, by the newest configuration.
+    /// </summary>
     public bool HaveQuorum =>
         known.Length > 0
         && FurtherLosses.CanCommit(
@@ -38,8 +41,9 @@ internal sealed class SurvivingVoters
         );
 
     /// <summary>
-    /// The others could acknowledge writes without any directory that is in order. The directories may end in a joint
-    /// configuration: the others may never have heard of it, or have left it since. So each half of it counts alone.
+    /// Whether the other voters could acknowledge writes without any member that has a healthy directory. If a log ends
+    /// in a joint configuration, each half of it is checked alone, because the others may never have received that
+    /// configuration, or may have left it since.
     /// </summary>
     public bool OthersCanCommit =>
         known.Length == 0
@@ -48,13 +52,13 @@ internal sealed class SurvivingVoters
             || (one.IsJoint && FurtherLosses.CanCommit(Before(one), sound))
         );
 
-    /// <summary>Names of the voters that have none of these directories.</summary>
+    /// <summary>Returns the names of the voters that own none of these directories.</summary>
     public string[] VotersWithout(IEnumerable<LoomSurvivor> directories) =>
         NamesWithout(directories, static one => one.Voters);
 
     /// <summary>
-    /// Names of the members that have none of these directories, whatever their role. A standby holds the log, too, and
-    /// may have got a vote after the directories that are here heard their last entry.
+    /// Returns the names of the members, of any role, that own none of these directories. Standbys count because they
+    /// hold the log too, and one may have become a voter after the last entry that these directories have.
     /// </summary>
     public string[] MembersWithout(IEnumerable<LoomSurvivor> directories) =>
         NamesWithout(directories, static one => one.Members.Select(m => m.Id));
@@ -77,8 +81,9 @@ internal sealed class SurvivingVoters
     }
 
     /// <summary>
-    /// The voters before a change. Where one of them is no member any more, its datacenter is not known. Then a majority
-    /// is taken to be enough. So it is where the goal changes, because one of the two goals asks for no more.
+    /// Returns the configuration of the outgoing voters of a joint configuration. It assumes that a majority is enough
+    /// in two cases. One is that an outgoing voter is no longer a member, so its datacenter is unknown. The other is a
+    /// change of the goal, because one of the two goals asks for no more than a majority.
     /// </summary>
     private static Configuration Before(Configuration joint)
     {

@@ -2,10 +2,10 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Repair;
 
-/// <summary>A record that is not intact here, on its way through <see cref="RecordRepair"/>.</summary>
-/// <param name="at">Which.</param>
-/// <param name="place">File and offset, for the log.</param>
-/// <param name="notedAt">When it was found, in milliseconds.</param>
+/// <summary>Tracks one damaged record while <see cref="RecordRepair"/> repairs it.</summary>
+/// <param name="at">The position of the record.</param>
+/// <param name="place">The record's file and offset, for log messages.</param>
+/// <param name="notedAt">The time at which the damage was found, in milliseconds.</param>
 internal sealed class DamagedRecord(RecordKey at, string place, long notedAt)
 {
     private volatile DamageStage stage;
@@ -16,55 +16,66 @@ internal sealed class DamagedRecord(RecordKey at, string place, long notedAt)
 
     public long NotedAt { get; } = notedAt;
 
-    /// <summary>Set last: a thread that reads it first also sees the copy or the stub.</summary>
+    /// <summary>
+    /// How far the repair has come. It is set last, so a thread that reads it first also sees the matching copy or
+    /// stub.
+    /// </summary>
     public DamageStage Stage
     {
         get => stage;
         set => stage = value;
     }
 
-    /// <summary>Null: nothing is known of it beside its own bytes.</summary>
+    /// <summary>
+    /// All of the record but its value, or null if nothing is known about it apart from its damaged bytes.
+    /// </summary>
     public byte[]? Stub { get; set; }
 
-    /// <summary>The user's key; null: not known yet.</summary>
+    /// <summary>The user's key, or null if it is not known yet.</summary>
     public byte[]? Key { get; set; }
 
-    /// <summary>A good copy; empty: none yet.</summary>
+    /// <summary>A good copy of the record. It is empty until one is found.</summary>
     public ReadOnlyMemory<byte> Copy { get; set; }
 
-    /// <summary>Where the copy came from, for the log.</summary>
+    /// <summary>Where the copy came from, for log messages.</summary>
     public string Source { get; set; } = "";
 
-    /// <summary>When the members are asked again, in milliseconds.</summary>
+    /// <summary>The time at which the other members are asked for a copy again, in milliseconds.</summary>
     public long DueAt { get; set; } = notedAt;
 
-    /// <summary>A reader waits for it, so it goes first.</summary>
+    /// <summary>Whether a reader is waiting for the record, which is then fetched before the others.</summary>
     public bool IsAwaited { get; set; }
 
-    /// <summary>Its page is to be given back. So it is stored anew, as a stub if it must be.</summary>
+    /// <summary>
+    /// Whether the record's page is about to be reclaimed. The record must then be appended again, as a stub if there
+    /// is no copy.
+    /// </summary>
     public bool MustMove { get; set; }
 
-    /// <summary>Every other member has said that it has no copy.</summary>
+    /// <summary>Whether every other member has responded that it has no copy.</summary>
     public bool AllResponded { get; set; }
 
-    /// <summary>A later write has replaced or deleted it.</summary>
+    /// <summary>Whether a later write has replaced or deleted this version of its key.</summary>
     public bool IsHistory { get; set; }
 }
 
+/// <summary>The stages in the repair of a <see cref="DamagedRecord"/>.</summary>
 internal enum DamageStage
 {
-    /// <summary>The members are being asked.</summary>
+    /// <summary>The other members are being asked for a copy.</summary>
     Wanted,
 
-    /// <summary>There is a good copy.</summary>
+    /// <summary>A good copy was found, and waits to be written.</summary>
     Fetched,
 
-    /// <summary>No member that responds has a copy. They are asked again and again.</summary>
+    /// <summary>No responding member has a copy. The members are asked again at intervals.</summary>
     Lost,
 
-    /// <summary>Compaction has dropped it.</summary>
+    /// <summary>A compaction has dropped the record, so it needs no repair.</summary>
     Needless,
 
-    /// <summary>It was stored anew after its finder had read it, so it is not noted.</summary>
+    /// <summary>
+    /// The record was appended again after the damaged bytes were read, so it is not queued for repair.
+    /// </summary>
     Moved,
 }

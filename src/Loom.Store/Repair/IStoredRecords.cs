@@ -2,20 +2,32 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Repair;
 
-/// <summary>A store of records as its repair sees it: what is stored under each key, be it a record, a head or a piece.</summary>
+/// <summary>
+/// The access that a repair needs to a record store. It works on the stored items, each of which is a whole record, or
+/// the head or a piece of a large one.
+/// </summary>
 internal interface IStoredRecords
 {
     RecordRepair Repair { get; }
 
-    /// <summary>Any thread; it may wait for the disk. It repairs nothing. False: damaged, a stub, or not there.</summary>
+    /// <summary>
+    /// Reads an item without repairing it. Returns false if it is damaged, only a stub, or missing. Any thread may call
+    /// it, and it may wait for the disk.
+    /// </summary>
     bool TryReadIntact(RecordKey at, out ReadOnlyMemory<byte> stored);
 
-    /// <summary>The stubs of records, from what the store knows beside their own bytes. Some may be missing.</summary>
+    /// <summary>
+    /// Returns the stubs of records, made from what the store knows apart from their own bytes. Some records may be
+    /// missing from the result.
+    /// </summary>
     Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records);
 
-    /// <summary>In the writer's place: stores it anew, unless its space was given back. False: the disk is full.</summary>
+    /// <summary>
+    /// Appends an item again, unless its space was already reclaimed. Returns false if the disk is full. Call it only
+    /// under the applier's lock.
+    /// </summary>
     bool TryRewrite(RecordKey at, ReadOnlySpan<byte> stored);
 
-    /// <summary>In the writer's place: the record is not there any more.</summary>
+    /// <summary>Removes a record from the store. Call it only under the applier's lock.</summary>
     void Forget(RecordKey at);
 }

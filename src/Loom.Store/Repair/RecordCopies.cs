@@ -4,35 +4,39 @@ using MessagePack;
 
 namespace Loom.Store.Repair;
 
-/// <summary>Another member, as a source of records.</summary>
-/// <param name="Name">For the log.</param>
-/// <param name="Call">Sends a request of <see cref="RecordCopies"/>, and waits. Null: the member did not respond.</param>
+/// <summary>Another member from which copies of records can be fetched.</summary>
+/// <param name="Name">The member's name, for log messages.</param>
+/// <param name="Call">Sends a request of <see cref="RecordCopies"/>, and blocks until the response arrives. It returns
+/// null if the member did not respond.</param>
 internal sealed record CopySource(string Name, Func<byte[], ReadOnlyMemory<byte>?> Call);
 
 /// <summary>
-/// The RPC by which a member gets records from another (S9). A record has the same key and bytes on every member.
+/// Encodes and decodes the RPC with which a member fetches records from another (rule S9). A record has the same
+/// position and the same bytes on every member.
 /// <code>
 /// request  = [ main, sub, main, sub … ]
 /// response = for each of the first keys: nil (no intact copy), or checksum (RecordChecksum) and bytes
 /// </code>
-/// No member can call an observer. So an observer sends an *offer*: the member's last request, and its own response.
-/// The first offer is empty. The member responds with its next request, or with nothing.
+/// No member can call an observer. So an observer sends an <i>offer</i>, which is the member's last request and the
+/// observer's response to it. The first offer is empty. The member responds with its next request, or with nothing.
 /// </summary>
 internal static class RecordCopies
 {
     public const string Topic = "loom.records";
     public const string OfferTopic = "loom.records.offer";
 
-    /// <summary>Of one request.</summary>
+    /// <summary>The maximum number of records in one request.</summary>
     public const int MaxRecords = 1024;
 
-    // A response ends with the record that passes this.
+    // A response ends with the record that takes it beyond this size.
     private const int EnoughBytes = 1 << 20;
 
-    /// <summary>Asks one member for records, in as many requests as it takes. False: it did not respond to all.</summary>
-    /// <param name="source">The member.</param>
-    /// <param name="wanted">At most <see cref="MaxRecords"/>.</param>
-    /// <param name="take">Gets each copy that has come whole. False: it has no room for more.</param>
+    /// <summary>Asks one member for copies of records, in as many requests as that takes.</summary>
+    /// <param name="source">The member to ask.</param>
+    /// <param name="wanted">The damaged records, at most <see cref="MaxRecords"/>.</param>
+    /// <param name="take">Receives each copy that has arrived intact. It returns false if it has no space for
+    /// more.</param>
+    /// <returns>False if the member has not responded for all of the records.</returns>
     public static bool Fetch(
         CopySource source,
         List<DamagedRecord> wanted,
@@ -76,7 +80,10 @@ internal static class RecordCopies
         return request.WrittenSpan.ToArray();
     }
 
-    /// <summary>Takes the copies of an offer. Gives the request for the lost records that follow those of the offer.</summary>
+    /// <summary>
+    /// Passes the copies in an observer's offer to the repair. Returns the request for the next lost records after
+    /// those of the offer, or empty if there is nothing more to ask for.
+    /// </summary>
     public static byte[] TakeOffer(RecordRepair repair, ReadOnlyMemory<byte> offer)
     {
         MessagePackReader reader = new(offer);
@@ -99,7 +106,10 @@ internal static class RecordCopies
         return next.Length == 0 ? [] : Request(next);
     }
 
-    /// <summary>It reads only what is here. So two members that lack the same record never wait for each other.</summary>
+    /// <summary>
+    /// Returns the response to a request for records. It reads only what is intact here and starts no fetch, so two
+    /// members that lack the same record never wait for each other.
+    /// </summary>
     public static byte[] Respond(IStoredRecords? records, ReadOnlyMemory<byte> request)
     {
         ArrayBufferWriter<byte> response = new();
@@ -134,7 +144,10 @@ internal static class RecordCopies
         return keys;
     }
 
-    /// <summary>Returns for how many records the response has an answer. It ends before a copy that has not come whole.</summary>
+    /// <summary>
+    /// Passes the copies in a response to <paramref name="take"/>, and returns for how many records the response has an
+    /// answer. It stops before a copy whose checksum is wrong.
+    /// </summary>
     private static int Read(
         ReadOnlyMemory<byte> response,
         int asked,

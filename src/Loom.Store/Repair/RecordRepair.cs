@@ -6,24 +6,38 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Repair;
 
 /// <summary>
-/// Repairs the damaged records of one store (S9). Any thread notes a record, <see cref="Fetch"/> finds a copy of it,
-/// and <see cref="Write"/> stores that anew. It has no thread and no clock: times are milliseconds of its caller.
+/// Repairs the damaged records of one store from good copies, usually those of other members (rule S9).
 /// </summary>
-/// <param name="records">The store.</param>
-/// <param name="sources">The other members, the best source first. Null: they are not known yet.</param>
+/// <remarks>
+/// Any thread reports a damaged record with <see cref="Note"/>. Then <see cref="Fetch"/> finds a copy, and
+/// <see cref="Write"/> appends that copy to the store. This class has no thread and no clock. Its caller passes the
+/// time, in milliseconds.
+/// </remarks>
+/// <param name="records">The store to repair.</param>
+/// <param name="sources">Returns the other members, the best source first, or null if they are not known yet.</param>
 /// <param name="log">Is told what was repaired, and what is lost.</param>
 internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<CopySource>?> sources, ILogger log)
 {
-    /// <summary>A finder waits while so many records are noted. Readers do not: their number is bounded.</summary>
+    /// <summary>
+    /// The number of queued records at which the store's background scans must wait. Readers need not wait, because
+    /// their number is bounded.
+    /// </summary>
     private const int MaxNoted = 50_000;
 
-    /// <summary>Further lost records are not kept. The next read or scrub finds them again.</summary>
+    /// <summary>
+    /// The maximum number of lost records that stay queued. Further ones are dropped, and the next read or scrub finds
+    /// them again.
+    /// </summary>
     private const int MaxLost = 10_000;
 
-    /// <summary>While copies of so many bytes wait for the disk, only readers get more.</summary>
+    /// <summary>
+    /// While fetched copies of this many bytes wait to be written, only records that a reader awaits are fetched.
+    /// </summary>
     private const long MaxUnwrittenBytes = 32 << 20;
 
-    /// <summary>After this, a record counts as lost although a member has not responded.</summary>
+    /// <summary>
+    /// The milliseconds after which a record counts as lost, even though some member has not responded.
+    /// </summary>
     private const int Patience = 3_000;
 
     private const int QuickRetry = 100;
@@ -35,19 +49,24 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     private long repaired;
     private volatile bool lacksCopies;
 
-    /// <summary>Says which records are needed. Null until the store is in force: nothing is written before.</summary>
+    /// <summary>
+    /// The state that says which records are still needed. It is null until the store is in use, and nothing is written
+    /// before that.
+    /// </summary>
     public IRecordOwner? Owner
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>At the last fetch, no member had a copy of some record. It takes no lock.</summary>
+    /// <summary>Whether some record had no copy on any member at the last fetch. Reading it takes no lock.</summary>
     public bool LacksCopies => lacksCopies;
 
     public bool IsFull => Select(all => all.Count) >= MaxNoted;
 
-    /// <summary>When <see cref="Fetch"/> or <see cref="Write"/> has work; null: no record is damaged.</summary>
+    /// <summary>
+    /// The time at which <see cref="Fetch"/> or <see cref="Write"/> next has work, or null if no record is damaged.
+    /// </summary>
     public long? DueAt => Select(all => all.Min(record => (long?)record.DueAt));
 
     public DamageReport Report
@@ -66,7 +85,11 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         }
     }
 
-    /// <summary>A repair moves a record before it forgets it. So one damage counts once, also if a finder comes late.</summary>
+    /// <summary>
+    /// Queues a damaged record for repair, and returns its entry. If <paramref name="hasMoved"/> returns true, the
+    /// record is not queued. A repair moves a record before it removes the entry, so one damage counts only once, even
+    /// if a thread reports it late.
+    /// </summary>
     public DamagedRecord Note(RecordKey at, string place, long now, Func<bool>? hasMoved = null)
     {
         lock (gate)
@@ -80,10 +103,16 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         }
     }
 
-    /// <summary>The lost records that an observer may offer. Its history may be another one, so a hash must verify each.</summary>
+    /// <summary>
+    /// Returns the lost records of which an observer may offer a copy. Only records with a known hash qualify, because
+    /// the observer may have another history.
+    /// </summary>
     public RecordKey[] Offerable() => [.. Lost().Where(IsVerifiable).Select(record => record.At)];
 
-    /// <summary>An observer offers a copy. Any thread; the next fetch has it written.</summary>
+    /// <summary>
+    /// Takes a copy that an observer offers, which is written after the next fetch. Returns false if there is no memory
+    /// for more copies. Any thread may call it.
+    /// </summary>
     public bool TakeOffer(RecordKey at, ReadOnlyMemory<byte> copy)
     {
         lock (gate)
@@ -95,7 +124,10 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         }
     }
 
-    /// <summary>Looks for copies of the records that are due. One thread; it waits for the disk and the members.</summary>
+    /// <summary>
+    /// Looks for copies of the records that are due. It blocks on the disk and on the other members, and only one
+    /// thread may call it.
+    /// </summary>
     public void Fetch(Func<long> now)
     {
         List<DamagedRecord> due = Due(now());
@@ -109,7 +141,7 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
             due.RemoveAll(record => record.Stage == DamageStage.Fetched);
             if (!HasRoom && !allResponded)
             {
-                // Not all were asked for. Their turn comes when these copies are written.
+                // Some records were not asked for. They are fetched once these copies are written.
                 return;
             }
         }
@@ -125,7 +157,10 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         lacksCopies = Lost().Any(IsVerifiable);
     }
 
-    /// <summary>Stores the copies anew, each between two batches. One thread, which may be another than that of <see cref="Fetch"/>.</summary>
+    /// <summary>
+    /// Appends the fetched copies to the store, each between two batches of the applier. Only one thread may call it,
+    /// which need not be that of <see cref="Fetch"/>.
+    /// </summary>
     public void Write()
     {
         if (Owner is not { } owner)
@@ -181,7 +216,7 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
             .. (awaited.Count > 0 || !HasRoom ? awaited : open).OrderBy(one => one.DueAt).Take(RecordCopies.MaxRecords),
         ];
 
-        // What waits for the disk is looked at again soon. What only waits for its turn stays due.
+        // Records that wait for the disk are checked again soon. Those that only wait for their turn stay due.
         foreach (DamagedRecord record in HasRoom ? due.Except(open).Concat(taken) : due)
         {
             record.DueAt = now + QuickRetry;
@@ -220,7 +255,9 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         return record.Stage is DamageStage.Fetched or DamageStage.Needless;
     }
 
-    /// <summary>False: no more copies fit into the memory.</summary>
+    /// <summary>
+    /// Accepts a copy of a record if it matches the record's stub. Returns false if no more copies fit into memory.
+    /// </summary>
     private bool Offer(DamagedRecord record, ReadOnlyMemory<byte> copy, string source)
     {
         bool fits = record.Stub is null || RecordStub.Fits(record.Stub, record.At, copy.Span);
@@ -237,7 +274,10 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         return HasRoom || record.IsAwaited;
     }
 
-    /// <summary>Without a stub, only a walk over the whole index finds the key of a record.</summary>
+    /// <summary>
+    /// Finds the keys of records that have no stub, which takes a walk over the whole index. A record that the index
+    /// lacks needs no repair.
+    /// </summary>
     private void Name(List<DamagedRecord> nameless)
     {
         if (nameless.Count == 0 || Owner is not { } owner)
@@ -299,7 +339,10 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         }
     }
 
-    /// <summary>A put that compaction has dropped must not be written again: it could outlive the tombstone of its key.</summary>
+    /// <summary>
+    /// Returns whether a record may be appended again. A put that compaction has dropped may not, because it could
+    /// outlive the tombstone of its key.
+    /// </summary>
     private static bool MayWrite(RecordKey at, ReadOnlySpan<byte> stored, IRecordOwner owner) =>
         RecordCodec.IsTombstone(stored) || owner.Needs(RecordCodec.Key(stored), RecordPieces.OwnerOf(at));
 

@@ -5,23 +5,23 @@ using Loom.Raft;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>What a frame of an archive holds. Values are in files: never renumber.</summary>
+/// <summary>The kind of a frame in a backup archive. The numbers are stored in files: never renumber.</summary>
 internal enum BackupFrameKind : byte
 {
-    /// <summary>The first frame: what the snapshot says of itself (SnapshotManifestCodec).</summary>
+    /// <summary>The first frame, with the snapshot's description of itself (<c>SnapshotManifestCodec</c>).</summary>
     Manifest = 1,
 
     /// <summary>A chunk of the state and its cursor (<see cref="StateChunkCodec"/>).</summary>
     Chunk = 2,
 
-    /// <summary>The last frame: how much there was.</summary>
+    /// <summary>The last frame, with the number of chunks and their total size.</summary>
     End = 3,
 }
 
 /// <summary>
-/// The bytes of a backup: a state of the store in one file, in the envelope of etcd's snapshots (a multiple of 512
-/// bytes, then the SHA-256 of all of them), so that
-/// <c>etcdctl snapshot save</c> takes it. Little-endian:
+/// Defines the file format of a backup, called the archive, which holds one state of the store. It has the envelope of
+/// etcd's snapshots: a multiple of 512 bytes, followed by their SHA-256. That is why
+/// <c>etcdctl snapshot save</c> accepts it. The format is little-endian:
 /// <code>
 ///    0 u32 magic "LMBK" | 4 u16 format = 3 | 6 u16 zero | 8 u32 zero | 12 u32 CRC-32C of bytes 0 to 11
 /// 16 frames: u32 CRC-32C of the rest of the frame | u8 kind | u8[3] zero | u64 number, from 1 | u32 length of the
@@ -43,13 +43,13 @@ internal static class BackupArchive
 
     public const int MaxCursorBytes = 256;
 
-    /// <summary>A record of the largest size with the rest of a chunk.</summary>
+    /// <summary>The maximum size of a chunk, which has space for the largest record and the rest of a chunk.</summary>
     public const int MaxChunkBytes = 20 * 1024 * 1024;
 
     private const uint Magic = 0x4B42_4D4C;
     private const ushort Format = 3;
 
-    /// <summary>What every archive begins with.</summary>
+    /// <summary>The bytes with which every archive starts.</summary>
     public static ReadOnlySpan<byte> MagicBytes => "LMBK"u8;
 
     public static void WritePreamble(Span<byte> bytes)
@@ -60,7 +60,9 @@ internal static class BackupArchive
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[12..], Crc32C.Continue(0, bytes[..12]));
     }
 
-    /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: it is no archive.</exception>
+    /// <summary>Verifies the first 16 bytes of an archive.</summary>
+    /// <exception cref="RaftException">CannotOpen: the archive has another format version. Corruption: the bytes are
+    /// not the start of an archive.</exception>
     public static void ReadPreamble(ReadOnlySpan<byte> bytes)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)

@@ -6,13 +6,15 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Reads an archive to its end and checks everything of it: the archive itself, every record, and that all
-/// together are the state that its header names. One chunk in memory at a time.
+/// Verifies a whole backup: the frames of the archive, every record, and that the records add up to the state that the
+/// header describes. It holds only one chunk in memory at a time.
 /// </summary>
 internal static class BackupInspection
 {
-    /// <summary>Returns what a whole archive holds. After each chunk, <paramref name="read"/> gets the number of bytes read.</summary>
-    /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: damaged.</exception>
+    /// <summary>
+    /// Returns what a whole archive holds. After each chunk, <paramref name="read"/> gets the number of bytes read.
+    /// </summary>
+    /// <exception cref="RaftException">CannotOpen: a newer version made it. Corruption: it is damaged.</exception>
     public static async Task<InspectedBackup> RunAsync(
         string path,
         Stream source,
@@ -58,13 +60,13 @@ internal static class BackupInspection
         };
 }
 
-/// <summary>What was found in a whole archive.</summary>
-/// <param name="Report">For people.</param>
-/// <param name="Description">What it says of itself.</param>
-/// <param name="Header">And of its state.</param>
-/// <param name="Digest">Its hash.</param>
-/// <param name="Newest">Sums over the newest version of each live key: what is left of it by a compaction at its newest
-/// revision or later.</param>
+/// <summary>The result of verifying a whole backup.</summary>
+/// <param name="Report">The public description of the backup.</param>
+/// <param name="Description">The backup's manifest, which names its cluster and its position in the log.</param>
+/// <param name="Header">The header of the state in the backup.</param>
+/// <param name="Digest">The SHA-256 of the archive.</param>
+/// <param name="Newest">The sums over the current version of each live key. That is the content which is left after a
+/// compaction at the backup's revision or later.</param>
 internal sealed record InspectedBackup(
     LoomBackupReport Report,
     SnapshotManifest Description,

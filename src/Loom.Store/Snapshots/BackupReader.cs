@@ -8,9 +8,9 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Reads an archive from begin to end and checks everything in it: checksum and number of every frame, what the end
-/// says, the padding, the digest of the whole, and that nothing follows.
-/// Holds one frame at a time. What the chunks hold is their reader's to check (<see cref="StateIntake"/>).
+/// Reads a backup archive frame by frame, and verifies its structure: the checksum and number of each frame, the totals
+/// in the last frame, the padding, the digest of the whole, and that nothing follows. It holds one frame at a time. The
+/// caller must verify the content of the chunks (<see cref="StateIntake"/>).
 /// </summary>
 internal sealed class BackupReader : IDisposable
 {
@@ -36,12 +36,15 @@ internal sealed class BackupReader : IDisposable
     /// <summary>Bytes read so far.</summary>
     public long Position { get; private set; }
 
-    /// <summary>The digest, once <see cref="NextAsync"/> has returned null.</summary>
+    /// <summary>The SHA-256 of the archive. It is empty until <see cref="NextAsync"/> has returned null.</summary>
     public byte[] Digest { get; private set; } = [];
 
-    /// <summary>Reads what the archive says of itself. The source stays the caller's, and the token cancels all later reads too.</summary>
-    /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: it is no archive, or
-    /// damaged.</exception>
+    /// <summary>
+    /// Reads the manifest at the start of an archive, and returns a reader for its chunks. The caller still owns
+    /// <paramref name="source"/>, and the token cancels all later reads too.
+    /// </summary>
+    /// <exception cref="RaftException">CannotOpen: a newer version made the archive. Corruption: it is damaged, or is
+    /// no archive.</exception>
     public static async Task<BackupReader> OpenAsync(Stream source, CancellationToken cancellationToken)
     {
         BackupReader reader = new(source, cancellationToken);
@@ -58,9 +61,10 @@ internal sealed class BackupReader : IDisposable
     }
 
     /// <summary>
-    /// The next chunk; its memory is used again by the next call. Null: the end, and the archive is whole.
+    /// Returns the next chunk, or null once the end is reached and the whole archive is verified. The next call reuses
+    /// the chunk's memory.
     /// </summary>
-    /// <exception cref="RaftException">Corruption: it is damaged.</exception>
+    /// <exception cref="RaftException">Corruption: the archive is damaged.</exception>
     public async ValueTask<StateChunk?> NextAsync()
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -97,7 +101,9 @@ internal sealed class BackupReader : IDisposable
         Header = StateHeader.Decode(Description.Header.Span);
     }
 
-    /// <summary>Reads a frame; its cursor and body are in the buffer.</summary>
+    /// <summary>
+    /// Reads and verifies one frame. It leaves the frame's cursor and body in the buffer, and returns their lengths.
+    /// </summary>
     private async ValueTask<(BackupFrameKind Kind, int Cursor, int Length)> ReadFrameAsync(int limit)
     {
         long offset = Position;
@@ -105,7 +111,7 @@ internal sealed class BackupReader : IDisposable
         int cursor = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(16)),
             length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(20));
 
-        // Before the checksum: never allocate for a length that no archive has.
+        // The checksum is not verified yet, so do not allocate for a length that no archive can have.
         if ((uint)cursor > BackupArchive.MaxCursorBytes || (uint)length > (uint)limit)
         {
             throw BackupArchive.Damaged(offset, "there is no frame");

@@ -6,12 +6,12 @@ using Loom.Raft;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Turns a captured state into the pieces of an archive, one after the other, holding one at a time. Blocks on the
-/// disk; one thread at a time.
+/// Produces the bytes of a backup archive from a captured state, piece by piece, with only one piece in memory. It
+/// blocks on the disk, and only one thread may use it at a time.
 /// </summary>
 internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
 {
-    // Each piece costs its reader a change of threads, or a call of the system.
+    // Pieces are large, because each costs its reader a thread switch or a system call.
     private const int ChunkBytes = 256 * 1024;
 
     private readonly IncrementalHash digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -31,7 +31,7 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
         Done,
     }
 
-    /// <summary>Roughly how long the archive will be.</summary>
+    /// <summary>The approximate size of the whole archive.</summary>
     public long EstimatedBytes { get; } =
         snapshot.Manifest.Length
         + snapshot.State.EstimatedBytes
@@ -39,8 +39,8 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
         + BackupArchive.Alignment
         + BackupArchive.DigestBytes;
 
-    /// <summary>The next piece, in the memory of the one before. Empty: that was all.</summary>
-    /// <exception cref="RaftException">The state cannot be read on (<see cref="IStateSnapshot.Read"/>).</exception>
+    /// <summary>Returns the next piece, or empty after the last one. It reuses the previous piece's memory.</summary>
+    /// <exception cref="RaftException">The state can no longer be read (<see cref="IStateSnapshot.Read"/>).</exception>
     public ReadOnlyMemory<byte> Next()
     {
         piece.ResetWrittenCount();

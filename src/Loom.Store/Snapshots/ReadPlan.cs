@@ -5,16 +5,17 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// The versions of a captured state in the order of the disk: by block of the record store, and in each block by
-/// place. It takes about 24 bytes for each. A record that moves afterwards is still found, by its key.
+/// Lists the versions of a captured state in the order in which they lie on disk, so that a snapshot can read them
+/// sequentially. They are grouped by block of the record store, and sorted within each block. The plan takes about 24
+/// bytes for each version. A record that moves later is still found by its position.
 /// </summary>
 /// <remarks>
-/// A walk over the index fills it in steps. So no call takes longer because the state is larger: the thread that feeds
-/// the observers makes these calls, too.
+/// A walk over the index fills the plan in bounded steps. So no single call takes longer for a larger state. That
+/// matters because the thread that feeds the observers makes these calls too.
 /// </remarks>
 internal sealed class ReadPlan(StateGeneration generation, MachineState state)
 {
-    /// <summary>Versions of one step: a few milliseconds.</summary>
+    /// <summary>The number of versions that one step plans, which takes a few milliseconds.</summary>
     public const int StepVersions = 32_768;
 
     private const int BlockBits = 20;
@@ -24,12 +25,12 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
     private VersionPages? pages;
     private Block[]? blocks;
 
-    /// <summary>Steps that are done.</summary>
+    /// <summary>The number of steps that are done.</summary>
     public int Steps { get; private set; }
 
     public bool IsComplete => blocks is not null;
 
-    /// <summary>0 until it is complete.</summary>
+    /// <summary>The number of blocks, or 0 until the plan is complete.</summary>
     public int Blocks => blocks?.Length ?? 0;
 
     public void Step()
@@ -41,7 +42,7 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
         };
         bool isMore = pages.Next();
 
-        // After the walk: without other work between them, the cache misses of these look-ups overlap.
+        // Look the places up after the walk. Without other work between the look-ups, their cache misses overlap.
         foreach (ref PlannedRecord record in CollectionsMarshal.AsSpan(walked))
         {
             long place = generation.Records.PlaceOf(record.At);
@@ -54,7 +55,9 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
         blocks = isMore ? null : [.. gathered.Values.OrderBy(block => block.Start)];
     }
 
-    /// <summary>The records of a block. Each lies at <paramref name="start"/> plus its offset.</summary>
+    /// <summary>
+    /// Returns the records of a block in disk order. Each lies at <paramref name="start"/> plus its offset.
+    /// </summary>
     public ReadOnlySpan<PlannedRecord> RecordsOf(int number, out long start)
     {
         Block block = blocks![number];
@@ -85,7 +88,7 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
     }
 }
 
-/// <summary>A version in a <see cref="ReadPlan"/>. 16 bytes.</summary>
+/// <summary>One version of a key in a <see cref="ReadPlan"/>, packed into 16 bytes.</summary>
 internal readonly struct PlannedRecord(RecordKey at, bool isNewest) : IComparable<PlannedRecord>
 {
     private readonly long main = at.Main;
@@ -96,7 +99,7 @@ internal readonly struct PlannedRecord(RecordKey at, bool isNewest) : IComparabl
     /// <inheritdoc cref="StateRecord.IsNewest"/>
     public bool IsNewest => (subAndNewest & 1) != 0;
 
-    /// <summary>Of its place in the block.</summary>
+    /// <summary>The distance from the start of the block to the record's place in the store.</summary>
     public int Offset { get; init; }
 
     public int CompareTo(PlannedRecord other) =>

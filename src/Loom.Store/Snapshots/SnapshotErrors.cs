@@ -2,7 +2,9 @@ using Loom.Raft;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>Failures of the store's own parts → the exceptions that the port to Raft promises.</summary>
+/// <summary>
+/// Converts the store's exceptions into the <see cref="RaftException"/> that the Raft engine expects from a snapshot.
+/// </summary>
 internal static class SnapshotErrors
 {
     public static RaftException Translate(LoomException exception) =>

@@ -6,15 +6,16 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>A record on its way from one store to another.</summary>
-/// <param name="At">Its revision.</param>
-/// <param name="Bytes">The record, or its stub.</param>
-/// <param name="IsNewest">The state has no later version of its key.</param>
+/// <summary>A record as it is transferred in a snapshot or a backup.</summary>
+/// <param name="At">The record's revision and its position within that revision.</param>
+/// <param name="Bytes">The record, or its stub if the value is lost.</param>
+/// <param name="IsNewest">True if the state has no later version of the record's key.</param>
 internal readonly record struct StateRecord(RecordKey At, ReadOnlyMemory<byte> Bytes, bool IsNewest);
 
 /// <summary>
-/// Writes chunks, one after the other, into one buffer, and reads them. A chunk says which place it follows and where
-/// it ends, so that none can be left out, repeated or taken from another stream unnoticed. Little-endian:
+/// Encodes and decodes the chunks of records in which a state is transferred, and reuses one buffer for them. Each
+/// chunk names the cursor that it follows, and its checksum covers the cursor at which it ends. So no chunk can be
+/// skipped, repeated or taken from another stream unnoticed. The format is little-endian:
 /// <code>
 ///  0 u32 magic "LMSC" | 4 u16 format = 1 | 6 u16 length of the cursor that it follows
 ///  8 u32 CRC-32C of the cursor that it ends at and all other bytes
@@ -32,10 +33,10 @@ internal sealed class StateChunkCodec
 
     private readonly ArrayBufferWriter<byte> buffer = new();
 
-    /// <summary>Of the chunk that is being written.</summary>
+    /// <summary>The size so far of the chunk that is being written.</summary>
     public int Bytes => buffer.WrittenCount;
 
-    /// <summary>Begins the next chunk, in the memory of the one before.</summary>
+    /// <summary>Starts the chunk that follows a cursor. It overwrites the previous chunk's memory.</summary>
     public void Begin(ReadOnlySpan<byte> after)
     {
         buffer.ResetWrittenCount();
@@ -65,9 +66,12 @@ internal sealed class StateChunkCodec
         return new StateChunk(cursor, bytes);
     }
 
-    /// <summary>Adds the records of a chunk that must follow a cursor to a list. They are slices of the chunk.</summary>
-    /// <exception cref="RaftException">CannotOpen: a newer version made it. Corruption: it is damaged, or follows
-    /// another place.</exception>
+    /// <summary>
+    /// Verifies that a chunk is intact and follows the cursor <paramref name="after"/>, and adds its records to a list.
+    /// The records are slices of the chunk's memory.
+    /// </summary>
+    /// <exception cref="RaftException">CannotOpen: a newer version made the chunk. Corruption: it is damaged, or
+    /// follows another cursor.</exception>
     public static void Decode(StateChunk chunk, ReadOnlySpan<byte> after, List<StateRecord> records)
     {
         ReadOnlySpan<byte> bytes = chunk.Bytes.Span;
@@ -76,7 +80,7 @@ internal sealed class StateChunkCodec
             throw Damaged("it does not begin as a chunk does");
         }
 
-        // The format before the checksum: another format may have another one.
+        // Check the format before the checksum, because another format may have another checksum.
         if (BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]) is not Format and var format)
         {
             throw RaftException.CannotOpen(

@@ -3,7 +3,8 @@ using System.Buffers.Binary;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// A place in the <see cref="ReadPlan"/> of one capture. Nothing: before all. Little-endian:
+/// A position in the <see cref="ReadPlan"/> of one snapshot, from which a transfer continues. An empty cursor stands
+/// for the start. The format is little-endian:
 /// <code>
 ///   0 i32 block | 4 i32 next record in it; with block -1: steps of planning that are done
 /// </code>
@@ -22,7 +23,7 @@ internal readonly record struct StateCursor(int Block, int Next)
         return bytes;
     }
 
-    /// <summary>Null: these bytes are no cursor.</summary>
+    /// <summary>Parses a cursor. Returns null if the bytes are not a cursor.</summary>
     public static StateCursor? Decode(ReadOnlySpan<byte> bytes) =>
         bytes.IsEmpty ? new(Planning, 0)
         : bytes.Length == Bytes

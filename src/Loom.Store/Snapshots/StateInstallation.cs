@@ -4,7 +4,7 @@ using Loom.Store.State;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>A state that was collected whole: what the machine switches to.</summary>
+/// <summary>A completely received snapshot, in the form to which the state machine switches.</summary>
 internal sealed record InstalledState(
     StateHeader Header,
     KeyIndex Index,
@@ -14,8 +14,9 @@ internal sealed record InstalledState(
 );
 
 /// <summary>
-/// Collects a state beside the present one (S3): records into a store of their own, keys into an index that is rebuilt
-/// as at a start. What comes in is verified by <see cref="StateIntake"/>.
+/// Receives a snapshot and builds its state, while the current state stays in use (rule S3). The records go into a
+/// separate store, and the keys into an index that is rebuilt as at a start. <see cref="StateIntake"/> verifies all
+/// that arrives.
 /// </summary>
 internal sealed class StateInstallation : IStateInstallation
 {
@@ -40,10 +41,15 @@ internal sealed class StateInstallation : IStateInstallation
 
     public StatePosition At { get; }
 
-    /// <summary>The records of the state that it will replace. They may hold a value that the snapshot has lost (S9).</summary>
+    /// <summary>
+    /// The records of the state that the snapshot will replace. They may hold a value that the snapshot has lost
+    /// (rule S9).
+    /// </summary>
     public IRecordReads Replaced { get; init; } = NoRecords.Instance;
 
-    /// <summary>For a restore that raises the revision: of the chunks it takes only the values that the keys have now.</summary>
+    /// <summary>
+    /// Makes the installation keep only the current value of each key. A restore that raises the revision uses it.
+    /// </summary>
     public void DropHistory() => intake.DropsHistory = true;
 
     public void Write(StateChunk chunk)
@@ -53,7 +59,7 @@ internal sealed class StateInstallation : IStateInstallation
             throw new InvalidOperationException("a chunk came after the end of an installation");
         }
 
-        // What the store puts around the smallest record is three times as much.
+        // Reserve four times the chunk, because the store's overhead for the smallest record is three times its size.
         if (!records.Records.TryReserve(4L * chunk.Bytes.Length, chunk.Bytes.Length, out string? obstacle))
         {
             throw new RaftException(
@@ -68,7 +74,7 @@ internal sealed class StateInstallation : IStateInstallation
         }
         catch (LoomException exception)
         {
-            // A part of the chunk may be in.
+            // A part of the chunk may already be stored, so the installation cannot continue.
             failed = true;
             throw SnapshotErrors.Translate(exception);
         }
@@ -91,7 +97,7 @@ internal sealed class StateInstallation : IStateInstallation
             throw StateIntake.NotNamed(exception.Text.TrimEnd('.'));
         }
 
-        // The index shows whether the records that came as the newest of their keys are those.
+        // Compare with the index, to verify that the records which were marked as the newest of their keys really are.
         if (rebuild.Content.Live != intake.Live)
         {
             throw StateIntake.NotNamed($"its live keys come to {rebuild.Content.Live}, and it says {intake.Live}");
@@ -102,8 +108,8 @@ internal sealed class StateInstallation : IStateInstallation
     }
 
     /// <summary>
-    /// The applier's thread: puts the whole in force, on the disk too, and gives it over. From here on it belongs to
-    /// the machine.
+    /// Makes the completed installation the member's state on disk, and returns it. From then on the state machine owns
+    /// it. The applier's thread calls it.
     /// </summary>
     public InstalledState Take()
     {
@@ -113,7 +119,7 @@ internal sealed class StateInstallation : IStateInstallation
         return state;
     }
 
-    /// <summary>The state that it replaced is closed.</summary>
+    /// <summary>Deletes the files of the state that was replaced. That state must be closed.</summary>
     public void DeleteReplaced() => records.DeleteReplaced();
 
     public void Dispose()

@@ -5,32 +5,36 @@ using Loom.Store.State;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>Takes a verified record of a state. Its bytes are the chunk's.</summary>
+/// <summary>Receives a verified record of a state. Its bytes are a slice of the chunk's memory.</summary>
 internal delegate void StateSink(in StateRecord record, RecordMark mark);
 
-/// <summary>
-/// Takes the chunks of a state in, one after the other. Every chunk is verified before anything of it is taken: its
-/// checksum, that it follows the one before, and that each version can be one that S2 keeps. At the end the whole is
-/// compared with what its header says. Those sums do not depend on the order of the records.
-/// </summary>
+/// <summary>Verifies the chunks of a snapshot or a backup as they arrive, and passes their records to a sink.</summary>
+/// <remarks>
+/// A whole chunk is verified before any of its records is passed on: its checksum, that it follows the previous chunk,
+/// and that each version is one that a snapshot may hold (rule S2). At the end, the sums over all records are compared
+/// with those in the header. These sums do not depend on the order of the records.
+/// </remarks>
 internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
 {
     private readonly List<StateRecord> records = [];
     private byte[] end = [];
     private ContentSums sums;
 
-    /// <summary>Passes over all but the values that the keys have now: what a later compaction would leave.</summary>
+    /// <summary>
+    /// Whether all but the current value of each key is skipped, as a later compaction would drop it.
+    /// </summary>
     public bool DropsHistory { get; set; }
 
-    /// <summary>Sums over the value of each live key.</summary>
+    /// <summary>The sums over the current value of each live key that has arrived so far.</summary>
     public ContentSums Live { get; private set; }
 
-    /// <summary>How many of those are stubs (S9).</summary>
+    /// <summary>The number of live keys that have arrived as stubs, because their values are lost (rule S9).</summary>
     public long LostValues { get; private set; }
 
-    /// <exception cref="RaftException">The chunk is damaged, or of a newer version; nothing of it was
-    /// taken.</exception>
-    /// <exception cref="LoomException">The sink failed; a part of the chunk may be in.</exception>
+    /// <summary>Verifies the next chunk, and passes its records to the sink.</summary>
+    /// <exception cref="RaftException">The chunk is damaged, or a newer version made it. None of its records was passed
+    /// on.</exception>
+    /// <exception cref="LoomException">The sink has failed. It may have received a part of the chunk.</exception>
     public void Take(StateChunk chunk)
     {
         records.Clear();
@@ -56,8 +60,8 @@ internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
         end = chunk.Cursor.ToArray();
     }
 
-    /// <summary>That was the last one.</summary>
-    /// <exception cref="RaftException">Corruption: all together they are not what the header names.</exception>
+    /// <summary>Verifies after the last chunk that the records add up to the sums in the header.</summary>
+    /// <exception cref="RaftException">Corruption: the sums differ.</exception>
     public void Complete()
     {
         if (Live.Records != header.LiveKeys || sums != header.Content)
@@ -95,7 +99,7 @@ internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
         ReadOnlySpan<byte> bytes = record.Bytes.Span;
         try
         {
-            // A head or a piece has no value, and is refused.
+            // Reading the value throws for the head or a piece of a large record, which a chunk must not hold.
             _ = RecordStub.Is(bytes) ? default : RecordCodec.Value(record.At, bytes);
             return RecordCodec.ReadHeader(record.At, bytes).Key;
         }

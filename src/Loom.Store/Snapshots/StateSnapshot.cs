@@ -5,10 +5,13 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// The state at one revision, read in the order of the disk while the applier goes on. It holds no copy: versions
-/// above its revision are passed over, and nothing at or below it goes as long as it is open, because compaction waits
-/// (<c>StateTrimming</c>). Its reads wait for no reader of the applier's.
+/// A capture of the state at one revision, which is read in chunks, in disk order, while the applier continues.
 /// </summary>
+/// <remarks>
+/// The capture holds no copy of the data. It skips versions above its revision, and the versions at or below it stay as
+/// long as it is open, because trimming after a compaction waits for it (<c>StateTrimming</c>). Its reads do not wait
+/// for the applier's readers.
+/// </remarks>
 internal sealed class StateSnapshot(
     StatePosition at,
     StateGeneration generation,
@@ -25,14 +28,16 @@ internal sealed class StateSnapshot(
     public StatePosition At { get; } = at;
 
     /// <inheritdoc/>
-    /// <remarks>Written down when it is asked for: the applier, which captures the state, does not wait for it.</remarks>
+    /// <remarks>
+    /// It is encoded on first use, so that the applier, which captures the state, does not wait for that.
+    /// </remarks>
     public ReadOnlyMemory<byte> Header => encoded ??= header.Encode();
 
     public long EstimatedBytes => header.Content.Bytes + (header.Content.Records * StateChunkCodec.RecordOverheadBytes);
 
     public StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes)
     {
-        // It goes only after the capture has ended.
+        // The plan is null only after the capture has ended, and then the next line throws.
         ReadPlan plan = openPlan!;
         ThrowIfEnded();
         if (StateCursor.Decode(after.Span) is not { } cursor || !WasReached(plan, cursor))
@@ -54,12 +59,15 @@ internal sealed class StateSnapshot(
             throw SnapshotErrors.Translate(exception);
         }
 
-        // Trimming begins only after it was ended: what was read before that is whole.
+        // Check again after the read. Trimming starts only after End, so all that was read before End is complete.
         ThrowIfEnded();
         return end is { } reached ? chunk.End(reached.Encode()) : null;
     }
 
-    /// <summary>Any thread: what it captured may go from now on.</summary>
+    /// <summary>
+    /// Ends the capture, so that its versions may be trimmed. Later reads fail with this reason. Any thread may call
+    /// it.
+    /// </summary>
     public void End(string why) => Volatile.Write(ref ended, why);
 
     public void Dispose()
@@ -74,7 +82,10 @@ internal sealed class StateSnapshot(
     private static bool WasReached(ReadPlan plan, StateCursor cursor) =>
         cursor.Block == StateCursor.Planning ? cursor.Next <= plan.Steps : plan.IsComplete;
 
-    /// <summary>Each step but the last one gives a chunk without records. So the receiver hears of this member meanwhile.</summary>
+    /// <summary>
+    /// Runs one step of planning. Each step but the last yields a chunk without records, so that the receiver keeps
+    /// hearing from this member.
+    /// </summary>
     private StateCursor? Plan(ReadPlan plan, StateCursor cursor, int maxBytes)
     {
         if (cursor.Next == plan.Steps && !plan.IsComplete)
@@ -90,7 +101,10 @@ internal sealed class StateSnapshot(
             };
     }
 
-    /// <summary>Takes records until they fill the chunk, but at least one. Returns where it ends; null: none is left.</summary>
+    /// <summary>
+    /// Adds records to the chunk until it is full, but at least one. Returns the cursor after them, or null if no
+    /// record is left.
+    /// </summary>
     private StateCursor? Take(ReadPlan plan, StateCursor cursor, int maxBytes)
     {
         int empty = chunk.Bytes;

@@ -5,18 +5,19 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads that the kernel can serve from its page cache, without waiting for a disk: then the caller reads by itself,
-/// which costs a tenth of asking another thread to.
+/// Reads from a file only if the kernel has the bytes in its page cache, and so never waits for the disk. The caller
+/// can make such a read itself, which costs a tenth of handing it to another thread.
 /// </summary>
 internal static class CachedRead
 {
     private const int NoWait = 8;
 
-    // Not a kernel or a file system that knows: then every read goes to the threads, as it would without this.
+    // True if the kernel or the file system lacks such reads. Every read then goes to the I/O threads.
     private static bool unsupported = !NativeCalls.IsLinux;
 
     /// <summary>
-    /// False: not all of it is in memory, or that is unknown. The content of the target is undefined then.
+    /// Fills <paramref name="target"/> from the page cache. Returns false if some of the bytes are not cached, or if
+    /// that cannot be known. The content of the target is then undefined.
     /// </summary>
     public static unsafe bool TryRead(SafeFileHandle file, long at, Span<byte> target)
     {

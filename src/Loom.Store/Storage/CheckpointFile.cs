@@ -6,12 +6,12 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// A durable checkpoint: which bytes of which generation of record files are the state at which entry of the log.
-/// Everything that FASTER would read to recover is in here, under our checksum:
-/// it has none of its own.
+/// The content of a checkpoint file. It says which bytes of which generation of record files hold the state at a given
+/// entry of the Raft log. It also has all metadata that FASTER needs to recover, so that our checksum covers it,
+/// because FASTER has no checksum of its own.
 /// </summary>
 /// <remarks>
-/// Little-endian:
+/// The format of the file is little-endian:
 /// <code>
 /// offset 0    "LMCK"
 ///        4    u32 version = 3
@@ -29,7 +29,9 @@ namespace Loom.Store.Storage;
 /// </remarks>
 internal sealed record CheckpointFile
 {
-    /// <summary>Far more than sessions can fill (P2).</summary>
+    /// <summary>
+    /// The maximum size of a checkpoint file, which is far more than the sessions in it can fill (rule P2).
+    /// </summary>
     public const int MaxBytes = 64 << 20;
 
     private const int Version = 3;
@@ -47,7 +49,7 @@ internal sealed record CheckpointFile
 
     public required int SegmentBytes { get; init; }
 
-    /// <summary>FASTER's description of its log, without sessions.</summary>
+    /// <summary>FASTER's metadata about its record log, without FASTER's sessions.</summary>
     public required byte[] Log { get; init; }
 
     public long Index => Stored.At.Index;
@@ -76,8 +78,11 @@ internal sealed record CheckpointFile
         return writer.Written.ToArray();
     }
 
-    /// <exception cref="CheckpointDamagedException">It is not such a file.</exception>
-    /// <exception cref="RaftException">CannotOpen: of a newer version (decision 0030).</exception>
+    /// <summary>
+    /// Verifies and parses the bytes of a checkpoint file. <paramref name="path"/> is for error messages.
+    /// </summary>
+    /// <exception cref="CheckpointDamagedException">The bytes are not an intact checkpoint file.</exception>
+    /// <exception cref="RaftException">CannotOpen: the file has another format version (decision 0030).</exception>
     public static CheckpointFile Decode(string path, ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith("LMCK"u8))
@@ -85,7 +90,7 @@ internal sealed record CheckpointFile
             throw new CheckpointDamagedException(path, 0, $"it is no checkpoint ({bytes.Length} bytes)");
         }
 
-        // Before the version: of a file that is damaged nothing can be believed.
+        // The checksum is verified before the version, because no field of a damaged file can be trusted.
         if (
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]) != bytes.Length
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes)
@@ -129,7 +134,10 @@ internal sealed record CheckpointFile
     }
 }
 
-/// <summary>A file of a checkpoint is damaged: names the file and the place. The one before is tried.</summary>
+/// <summary>
+/// Reports that a file of a checkpoint is damaged, and at which offset. A member that starts then tries the previous
+/// checkpoint.
+/// </summary>
 internal sealed class CheckpointDamagedException(string path, long offset, string what, Exception? inner = null)
     : LoomException(
         LoomErrorCode.Corruption,

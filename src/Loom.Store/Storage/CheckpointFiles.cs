@@ -4,14 +4,16 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Storage;
 
-/// <summary>
-/// The checkpoint files of a records directory: <c>checkpoint-INDEX</c> with 20 digits, so that names sort by index.
-/// Written whole beside, flushed, renamed, and the directory flushed:
-/// a crash leaves the old files or the new one. When a second one is taken at the same index, because it gives space
-/// back, the first becomes <c>checkpoint-INDEX.before</c>.
-/// A state that was installed and is not in force yet is <c>installed-INDEX</c>, the same file under another name.
-/// </summary>
-/// <param name="directory">The records directory.</param>
+/// <summary>Lists, reads, writes and deletes the checkpoint files of a records directory.</summary>
+/// <remarks>
+/// <para>A checkpoint is named <c>checkpoint-INDEX</c>, with 20 digits so that the names sort by index. A second
+/// checkpoint may be taken at the same index, to free disk space. The first one is then renamed to
+/// <c>checkpoint-INDEX.before</c>. A snapshot that was installed, but has not replaced the member's state yet, has the
+/// same format under the name <c>installed-INDEX</c>.</para>
+/// <para>Each file is written under a temporary name, flushed and renamed, and then the directory is flushed. So a
+/// crash leaves either the old files or the complete new one.</para>
+/// </remarks>
+/// <param name="directory">The path of the records directory.</param>
 internal sealed class CheckpointFiles(string directory)
 {
     private const string Prefix = "checkpoint-";
@@ -21,13 +23,13 @@ internal sealed class CheckpointFiles(string directory)
     private const string Temporary = ".tmp";
 
     /// <summary>
-    /// For tests: called before each step on the disk, with its name; what it throws stops the world there.
+    /// For tests: is called before each disk operation, with its name. It may throw to simulate a crash at that point.
     /// </summary>
     internal Action<string>? BeforeStep { get; set; }
 
     public string Directory => directory;
 
-    /// <summary>The checkpoints, newest first.</summary>
+    /// <summary>Returns the names of the checkpoints, newest first.</summary>
     public List<CheckpointName> List()
     {
         List<CheckpointName> names =
@@ -39,20 +41,24 @@ internal sealed class CheckpointFiles(string directory)
         return names;
     }
 
-    /// <summary>Indexes of the installed states that are not in force, newest first.</summary>
+    /// <summary>Returns the log indexes of the installed snapshots that are not adopted yet, newest first.</summary>
     public List<long> ListInstalled() => List(InstalledPrefix, "");
 
     public string PathOf(CheckpointName name) => PathOf(Prefix, name.Index) + (name.IsBefore ? Before : "");
 
     public string PathOfInstalled(long index) => PathOf(InstalledPrefix, index);
 
-    /// <exception cref="CheckpointDamagedException">The file is damaged, or it is another one's.</exception>
+    /// <summary>Reads and verifies a checkpoint file.</summary>
+    /// <exception cref="CheckpointDamagedException">The file is damaged, or holds the checkpoint of another
+    /// index.</exception>
     public CheckpointFile Read(CheckpointName name) => Read(name.Index, PathOf(name));
 
     /// <inheritdoc cref="Read(CheckpointName)"/>
     public CheckpointFile ReadInstalled(long index) => Read(index, PathOfInstalled(index));
 
-    /// <summary>The newest checkpoint whose file is intact, and that may be used. Null: there is none.</summary>
+    /// <summary>
+    /// Returns the newest checkpoint whose file is intact, or null if there is none or the state is condemned.
+    /// </summary>
     public CheckpointFile? FindNewest()
     {
         foreach (CheckpointName name in System.IO.Directory.Exists(directory) && !IsCondemned ? List() : [])
@@ -63,7 +69,7 @@ internal sealed class CheckpointFiles(string directory)
             }
             catch (Exception e) when (e is CheckpointDamagedException or IOException && OpenProblem.Of(e) is null)
             {
-                // An open names the damage.
+                // Try the next older file. The damage is reported when the directory is opened.
             }
         }
 
@@ -98,11 +104,9 @@ internal sealed class CheckpointFiles(string directory)
             );
     }
 
-    /// <summary>
-    /// Durable on return. One at the same index that was there is the one before it from here on: its new name is
-    /// returned.
-    /// </summary>
-    /// <exception cref="NoSpaceException">The disk is full; everything is as before.</exception>
+    /// <summary>Writes a checkpoint file, and returns when it is durable.</summary>
+    /// <returns>The new name of an earlier checkpoint at the same index, or null if there was none.</returns>
+    /// <exception cref="NoSpaceException">The disk is full. Nothing was changed.</exception>
     public CheckpointName? Write(CheckpointFile checkpoint)
     {
         CheckpointName name = new(checkpoint.Index, false),
@@ -112,10 +116,15 @@ internal sealed class CheckpointFiles(string directory)
         return isSecond ? before : null;
     }
 
-    /// <summary>Of a state that is not in force yet. Durable on return.</summary>
+    /// <summary>
+    /// Writes the file of an installed snapshot that is not adopted yet, and returns when it is durable.
+    /// </summary>
     public void WriteInstalled(CheckpointFile checkpoint) => Write(checkpoint, PathOfInstalled(checkpoint.Index), null);
 
-    /// <summary>Puts an installed state in force. Durable on return.</summary>
+    /// <summary>
+    /// Renames an installed snapshot to a checkpoint, so that the next start uses it. Returns when the rename is
+    /// durable.
+    /// </summary>
     public void Adopt(long index)
     {
         Step("rename");
@@ -123,10 +132,13 @@ internal sealed class CheckpointFiles(string directory)
         Flush();
     }
 
-    /// <summary>The file that says that no checkpoint beside it may be used (S5). Its presence alone counts.</summary>
+    /// <summary>
+    /// Whether the file <c>condemned</c> exists. It marks a state that differs from the majority's, so no checkpoint in
+    /// this directory may be used (rule S5). The file's content does not matter.
+    /// </summary>
     public bool IsCondemned => File.Exists(Path.Combine(directory, CondemnedName));
 
-    /// <summary>Durable on return.</summary>
+    /// <summary>Marks all checkpoints in the directory as unusable, and returns when the mark is durable.</summary>
     public void Condemn()
     {
         Step("condemn");
@@ -134,7 +146,9 @@ internal sealed class CheckpointFiles(string directory)
         Flush();
     }
 
-    /// <summary>After every checkpoint that was condemned is gone for good.</summary>
+    /// <summary>
+    /// Removes the mark of <see cref="Condemn"/>. Call it only after every condemned checkpoint is durably deleted.
+    /// </summary>
     public void Acquit()
     {
         if (IsCondemned)
@@ -159,7 +173,7 @@ internal sealed class CheckpointFiles(string directory)
         }
         catch (IOException e) when (Posix.IsOutOfSpace(e.HResult))
         {
-            // Nothing names it yet. What it took is given back: others need it more.
+            // Nothing refers to the temporary file yet. Delete it, because other writers need its space more.
             File.Delete(beside);
             throw new NoSpaceException($"Cannot write {beside} ({bytes.Length} bytes): {e.Message}", e);
         }
@@ -182,7 +196,7 @@ internal sealed class CheckpointFiles(string directory)
         Posix.FlushDirectory(directory);
     }
 
-    /// <summary>Not durable before <see cref="Flush"/>.</summary>
+    /// <summary>Deletes a checkpoint file. The deletion is durable only after <see cref="Flush"/>.</summary>
     public void Delete(CheckpointName name)
     {
         Step("delete");
@@ -190,7 +204,8 @@ internal sealed class CheckpointFiles(string directory)
     }
 
     /// <summary>
-    /// Deletes checkpoints, and every installed state that is not in force. Durable on return.
+    /// Deletes the checkpoints that <paramref name="which"/> selects, and every installed snapshot that is not adopted.
+    /// Returns when the deletions are durable.
     /// </summary>
     public void DeleteAll(Func<CheckpointName, bool> which)
     {
@@ -208,7 +223,7 @@ internal sealed class CheckpointFiles(string directory)
         Flush();
     }
 
-    /// <summary>What a crash left half written.</summary>
+    /// <summary>Deletes the half-written temporary files that a crash has left.</summary>
     public void DeleteTemporaries()
     {
         foreach (string path in System.IO.Directory.EnumerateFiles(directory, "*-*" + Temporary))
@@ -246,8 +261,8 @@ internal sealed class CheckpointFiles(string directory)
 }
 
 /// <summary>
-/// Which checkpoint: at which entry of the log, and whether a second one at the same entry has followed it. Newest
-/// first in order.
+/// Identifies a checkpoint by the index of its last log entry. <c>IsBefore</c> is true if a second checkpoint at the
+/// same index has followed it. Names sort newest first.
 /// </summary>
 internal readonly record struct CheckpointName(long Index, bool IsBefore = false) : IComparable<CheckpointName>
 {

@@ -6,18 +6,19 @@ using Loom.Store.State;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads the checkpoints of a records directory as an open would, but all of them and without a store: every record of
-/// each is verified, and that together they are the state that was kept.
-/// Nothing is changed.
+/// Verifies all checkpoints of a records directory without opening a store or changing a file. As a start would, it
+/// checks that the records of a checkpoint add up to the state that it describes. It also verifies each record.
 /// </summary>
-/// <param name="path">The records directory.</param>
-/// <param name="cluster">Whose they must be; 0: of no cluster yet.</param>
-/// <param name="member">Whose they must be.</param>
+/// <param name="path">The path of the records directory.</param>
+/// <param name="cluster">The cluster to which the checkpoints must belong, or 0 if none has formed yet.</param>
+/// <param name="member">The member to which the checkpoints must belong.</param>
 internal sealed class CheckpointInspector(string path, ulong cluster, MemberId member)
 {
     private readonly CheckpointFiles files = new(path);
 
-    /// <summary>Newest first; those that a snapshot left, which are not in force, behind the others.</summary>
+    /// <summary>
+    /// Returns a report for each checkpoint, newest first. Installed snapshots that are not adopted yet come last.
+    /// </summary>
     public List<CheckpointReport> Run() =>
         !Directory.Exists(path)
             ? []
@@ -56,7 +57,7 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
                 };
             }
 
-            // Restored, and its cluster had not formed.
+            // An installed state may have the cluster id 0, if it was restored before its cluster had formed.
             if ((file.ClusterId != cluster && !(isInstalled && file.ClusterId == 0)) || file.Member != member)
             {
                 return report with

@@ -5,19 +5,21 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Finds the checkpoints of a records directory that are whole and that the log goes on from. Records are not looked at
-/// here.
+/// Finds the checkpoints from which a member can start: those whose file is intact, and whose index the Raft log
+/// continues. It does not look at the records.
 /// </summary>
-/// <param name="files">The checkpoint files.</param>
-/// <param name="whose">The member, and where its log begins.</param>
-/// <param name="log">Told of each file that cannot be used.</param>
+/// <param name="files">The checkpoint files of the records directory.</param>
+/// <param name="whose">The member and its cluster, and the index at which its Raft log starts.</param>
+/// <param name="log">Gets a warning for each damaged file.</param>
 internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose, ILogger log)
 {
-    /// <summary>Why files cannot be used.</summary>
+    /// <summary>The reason for each checkpoint that <see cref="Run"/> has found unusable.</summary>
     public List<Exception> Damage { get; } = [];
 
-    /// <summary>Newest first.</summary>
-    /// <exception cref="RaftException">CannotOpen: they belong to another cluster or member, or to a newer
+    /// <summary>
+    /// Finishes an interrupted installation of a snapshot, and returns the usable checkpoints, newest first.
+    /// </summary>
+    /// <exception cref="RaftException">CannotOpen: a checkpoint belongs to another cluster or member, or to a newer
     /// version.</exception>
     public List<KeptCheckpoint> Run()
     {
@@ -38,8 +40,9 @@ internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose,
     }
 
     /// <summary>
-    /// S3: the log stands on a snapshot that was installed whole, and the member stopped before it was put in force.
-    /// Any other installation is of no use: it may not even be newer than what is here.
+    /// Adopts an installed snapshot if the Raft log already starts at its index, but the member stopped before it had
+    /// switched to it (rule S3). Any other installed snapshot is ignored, because it may not even be newer than the
+    /// checkpoints here.
     /// </summary>
     private void FinishInstallation()
     {
@@ -60,7 +63,7 @@ internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose,
 
         if (installed.ClusterId == 0 && installed.Member == whose.Member)
         {
-            // Restored from a backup, before the cluster that it is for had formed and had an id.
+            // The state was restored from a backup, before the new cluster had formed and got its id.
             installed = installed with { ClusterId = whose.ClusterId };
             files.WriteInstalled(installed);
         }

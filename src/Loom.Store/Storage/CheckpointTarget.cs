@@ -3,16 +3,16 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Where the checkpoints of one generation of records go. Keeps the newest two usable: their files, and the record
-/// files that the older of them needs (H15).
-/// One thread at a time.
+/// Writes the checkpoint files of one generation of records, and deletes what is no longer needed. The newest two
+/// checkpoints stay usable: it keeps their files, and the record files that the older one needs (decision 0010). Only
+/// one thread may use it at a time.
 /// </summary>
-/// <param name="files">The checkpoint files.</param>
-/// <param name="clusterId">Whose they are.</param>
-/// <param name="member">Whose they are.</param>
-/// <param name="generation">Of the records.</param>
-/// <param name="isInstallation">The records are not in force: until <see cref="Adopted"/> what is written is an
-/// installed state.</param>
+/// <param name="files">The checkpoint files of the records directory.</param>
+/// <param name="clusterId">The cluster that each checkpoint names as its owner.</param>
+/// <param name="member">The member that each checkpoint names as its owner.</param>
+/// <param name="generation">The number of the generation of record files.</param>
+/// <param name="isInstallation">True if the records are those of a snapshot that is being installed. Until
+/// <see cref="Adopted"/> is called, a checkpoint is then written as <c>installed-INDEX</c>.</param>
 internal sealed class CheckpointTarget(
     CheckpointFiles files,
     ulong clusterId,
@@ -25,23 +25,29 @@ internal sealed class CheckpointTarget(
     private KeptCheckpoint? previous;
     private bool inForce = !isInstallation;
 
-    /// <summary>Log index of the newest checkpoint; 0: none.</summary>
+    /// <summary>The log index of the newest checkpoint, or 0 if there is none.</summary>
     public long Index => newest?.Name.Index ?? 0;
 
-    /// <summary>The file of the newest checkpoint is gone. Any thread may ask: a wrong yes costs only one more checkpoint.</summary>
+    /// <summary>
+    /// Whether the file of the newest checkpoint is missing. Any thread may ask, because a wrong true costs only one
+    /// more checkpoint.
+    /// </summary>
     public bool LacksNewest => inForce && newest is { } kept && !File.Exists(files.PathOf(kept.Name));
 
-    /// <summary>What a recovery found: the checkpoint that it opened, and the one before it.</summary>
+    /// <summary>Sets the checkpoints that a start has found: the one that it opened, and the previous one.</summary>
     public void Found(KeptCheckpoint opened, KeptCheckpoint? before)
     {
         newest = opened;
         previous = before;
     }
 
-    /// <summary>The installed state is in force, and is the only checkpoint.</summary>
+    /// <summary>Notes that the installed snapshot has become the member's state, and is its only checkpoint.</summary>
     public void Adopted() => inForce = true;
 
-    /// <summary>Durable on return. The record files are.</summary>
+    /// <summary>
+    /// Writes a checkpoint file durably, and deletes the files that neither it nor the previous checkpoint needs. The
+    /// caller must have flushed the record files.
+    /// </summary>
     public CheckpointFile Write(StoredState state, byte[] log, RecordDevice device)
     {
         CheckpointFile file = new()
@@ -81,5 +87,5 @@ internal sealed class CheckpointTarget(
     }
 }
 
-/// <summary>A checkpoint that is there.</summary>
+/// <summary>A checkpoint that exists on disk, with its name and the content of its file.</summary>
 internal sealed record KeptCheckpoint(CheckpointName Name, CheckpointFile File);

@@ -4,42 +4,50 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads records from the files, by their address. What the kernel has in its cache, the caller reads by itself. For
-/// the rest it waits for one of at most 16 threads, none of them from the pool (N3).
+/// Reads records from the record files by their address. The caller's own thread reads what the kernel has cached. For
+/// the rest, the caller waits for one of at most 16 dedicated threads. They are not pool threads, because callers that
+/// block the whole pool would starve the reads that they wait for (rule N3).
 /// </summary>
 internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentBytes, RecordErrors errors)
 {
-    // Of the first read, which shows how long a record is.
+    // The bounds for the size of the first read of a record, which reveals the record's length.
     private const int LeastBytes = 128;
     private const int MostBytes = 4096;
 
-    // Watchdog of N3: nothing ends for this long = the disk does not respond, and the replica ends itself. In waits of a
-    // second: time in which the process was stopped counts for one.
+    // If no read finishes for this long, the disk counts as hung and the replica fails itself (rule N3). The time is
+    // counted in waits of one second, so a pause of the whole process counts as only one.
     private const int TimeoutSeconds = 10;
 
-    // While other reads end the disk is slow or busy, not hanging.
+    // The limit for one read while other reads still finish. The disk is then slow or busy, and not hung.
     private const int BusyTimeoutSeconds = 60;
 
     private readonly RecordThreads threads = new("loom-records-read", 16, errors);
 
-    // They wait for those threads in place of asynchronous callers (ColdReads). Each such caller has one place in the queue.
+    // These threads repeat asynchronous reads and block in place of their callers (see ColdReads). Each such caller has
+    // one place in the queue.
     private readonly RecordThreads waiters = new("loom-records-wait", 16, errors);
     private long ended;
 
-    // Follows the longest of the last records, so that one read is mostly enough. Threads may overwrite each other's.
+    // The size of the first read. It follows the longest of the recent records, so that one read is usually enough.
+    // Threads may overwrite each other's updates.
     private int usualBytes = LeastBytes;
 
-    /// <summary>For tests: blocks in place of the disk.</summary>
+    /// <summary>For tests: is called before each read from the disk, and may block to simulate a slow disk.</summary>
     internal Action? BeforeRead { get; set; }
 
-    /// <summary>False: the read has to wait for the disk.</summary>
+    /// <summary>
+    /// Reads a record from the kernel's cache. Returns false if the read would have to wait for the disk.
+    /// </summary>
     public bool TryReadCached(long address, ref FoundRecord found) =>
         BeforeRead is null && Read(address, ref found, mayWait: false);
 
-    /// <summary>Before a wait: an asynchronous read begins again on a thread that may wait.</summary>
+    /// <summary>
+    /// Aborts an asynchronous read, so that it starts again on a thread that may block. It does nothing in a
+    /// synchronous read. Call it before any wait.
+    /// </summary>
     public void LeaveIfAsynchronous() => ColdReads.ThrowIfAsynchronous(PostWaiter);
 
-    /// <summary>Begins a read that may wait for the disk. The caller has at most 64 of them under way.</summary>
+    /// <summary>Starts to read a record on an I/O thread. A caller has at most 64 such reads under way.</summary>
     /// <exception cref="LoomException">Stopped: the store is closed.</exception>
     public Task<FoundRecord> Begin(long address) => Begin(address, () =>
         {
@@ -48,7 +56,10 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
             return found;
         });
 
-    /// <summary>Reads bytes of one page, and waits for them. What cannot be read keeps its content: the caller verifies it.</summary>
+    /// <summary>
+    /// Reads bytes of one page, and blocks until they are there. Where the file cannot be read, the target keeps its
+    /// old content, so the caller must verify the bytes.
+    /// </summary>
     public void Read(long address, Memory<byte> target)
     {
         if (BeforeRead is not null || !Read(mayWait: false))
@@ -71,7 +82,10 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
         }
     }
 
-    /// <exception cref="LoomException">Failed: the disk hangs, or has failed.</exception>
+    /// <summary>
+    /// Blocks until a read has finished, and returns its result. It fails the store if the disk hangs.
+    /// </summary>
+    /// <exception cref="LoomException">MemberFailed: the disk hangs, or has failed.</exception>
     public T Await<T>(Task<T> read)
     {
         long before = Volatile.Read(ref ended);
@@ -92,10 +106,13 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
 #pragma warning restore VSTHRD002, RS0030
     }
 
-    /// <summary>Finishes what was asked for. False: a thread hangs in the disk.</summary>
+    /// <summary>
+    /// Finishes the queued reads, and stops the threads. Returns false if a thread still hangs in the disk at the
+    /// deadline.
+    /// </summary>
     public bool Stop(long untilTicks)
     {
-        // A waiter is a caller like any other, so the files need not wait for its end.
+        // A waiter is a caller like any other, so the files may be closed before it has finished.
         _ = waiters.Stop(0);
         return threads.Stop(untilTicks);
     }
@@ -127,7 +144,8 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
         }
         catch (IOException e)
         {
-            // Else the disk says that these bytes are gone. That is damage like any other.
+            // Only an obstacle, such as a limit, fails the store. Any other error means that these bytes are gone,
+            // which is damage like any other.
             if (OpenProblem.Of(e) is not null)
             {
                 errors.Report(new IOException($"read {files.Describe(address)}: {e.Message}", e));
@@ -154,7 +172,11 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
         }
     }
 
-    /// <summary>Of a file that is gone or too short, what is found is not intact.</summary>
+    /// <summary>
+    /// Reads the record at an address. If its file is missing or too short, <paramref name="found"/> is not intact
+    /// afterwards.
+    /// </summary>
+    /// <returns>False if the read needs the disk, and <paramref name="mayWait"/> is false.</returns>
     private bool Read(long address, ref FoundRecord found, bool mayWait)
     {
         long at = address % segmentBytes;
@@ -184,7 +206,10 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     private void Follow(int bytes, bool wasEnough) =>
         usualBytes = Math.Clamp(wasEnough ? usualBytes - 1 : bytes + (bytes / 8), LeastBytes, MostBytes);
 
-    /// <summary>How many bytes the file has there. -1: that takes the disk.</summary>
+    /// <summary>
+    /// Reads into the target, and returns the number of bytes that the file has there. It returns -1 if the read needs
+    /// the disk, and <paramref name="mayWait"/> is false.
+    /// </summary>
     private static int Fill(SafeFileHandle file, long at, Span<byte> target, bool mayWait)
     {
         if (!mayWait)

@@ -6,8 +6,8 @@ using Loom.Raft.Platform;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The file <c>records/erased</c>, which holds as text the revision up to which this replica has erased its files (S11).
-/// If it is missing or damaged, the replica only erases once more.
+/// Reads and writes the file <c>records/erased</c>, which holds as text the revision up to which this replica has
+/// erased its files (rule S11). If the file is missing or damaged, the only cost is that the replica erases once more.
 /// </summary>
 internal static class ErasedMark
 {
@@ -25,7 +25,7 @@ internal static class ErasedMark
             : 0;
     }
 
-    /// <summary>Durable on return.</summary>
+    /// <summary>Replaces the revision in the file, and returns when it is durable.</summary>
     public static void Write(string directory, long revision)
     {
         byte[] text = Encoding.ASCII.GetBytes(revision.ToString(CultureInfo.InvariantCulture));

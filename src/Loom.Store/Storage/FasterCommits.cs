@@ -4,18 +4,24 @@ using FASTER.core;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// What FASTER writes down of a checkpoint, kept in memory: our own file takes it (<see cref="CheckpointFile"/>), with
-/// a checksum that FASTER's lacks, and gives it back at recovery.
-/// So committing costs FASTER nothing, whichever thread it happens on, and FASTER has no files of its own beside its
-/// log. Never throws: FASTER's checkpoint goes on only when this returns.
+/// A checkpoint manager for FASTER that keeps the metadata of a checkpoint in memory. Our own
+/// <see cref="CheckpointFile"/> stores that metadata, with the checksum that FASTER's format lacks, and supplies it
+/// again at recovery.
 /// </summary>
+/// <remarks>
+/// So a commit costs FASTER no I/O on any thread, and FASTER has no files beside its log. The methods that FASTER calls
+/// never throw, because its checkpoint continues only when they return.
+/// </remarks>
 internal sealed class FasterCommits : ICheckpointManager
 {
     private readonly Lock gate = new();
     private Guid token;
     private byte[]? metadata;
 
-    /// <summary>For recovery: the token to recover. FASTER is to read the log from an address on.</summary>
+    /// <summary>
+    /// Prepares a recovery from stored metadata, and returns the token that FASTER must recover. FASTER will load its
+    /// log only from the address <paramref name="from"/> on.
+    /// </summary>
     public Guid Offer(byte[] log, long from)
     {
         HybridLogRecoveryInfo info = Parse(log);
@@ -27,7 +33,10 @@ internal sealed class FasterCommits : ICheckpointManager
         }
     }
 
-    /// <summary>What was committed under a token, with the true begin of the log: FASTER may know only its end.</summary>
+    /// <summary>
+    /// Returns the metadata that FASTER has committed under a token, with <paramref name="begin"/> as the log's first
+    /// address. After a recovery, FASTER itself may know only the last part of the log.
+    /// </summary>
     public byte[] Take(Guid committed, long begin)
     {
         HybridLogRecoveryInfo info;
@@ -43,14 +52,15 @@ internal sealed class FasterCommits : ICheckpointManager
         return info.ToByteArray();
     }
 
-    /// <exception cref="Exception">Any: it is none.</exception>
+    /// <summary>Parses FASTER's metadata of a checkpoint, and drops the sessions in it.</summary>
+    /// <exception cref="Exception">The bytes are not such metadata. The exception may have any type.</exception>
     public static HybridLogRecoveryInfo Parse(byte[] log)
     {
         HybridLogRecoveryInfo info = default;
         using StreamReader reader = new(new MemoryStream(log), Encoding.UTF8);
         info.Initialize(reader);
 
-        // FASTER hands sessions on from checkpoint to checkpoint for ever, but none is resumed here.
+        // FASTER would carry sessions from checkpoint to checkpoint for ever, but Loom never resumes one.
         info.checkpointTokens = new();
         return info;
     }

@@ -7,25 +7,28 @@ using Loom.Store.Repair;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Records in FASTER's hybrid log: each is written once under its revision, never updated, and never deleted by FASTER.
-/// <see cref="RecordAddresses"/> finds them, and order lives in <see cref="KeyIndex"/>. The reasons are in decision
-/// 0005.
+/// Stores the versions of keys (records) on disk, in the append-only hybrid log of FASTER. Each record is written once
+/// under its revision, is never updated, and is never deleted by FASTER. <see cref="RecordAddresses"/> finds a record
+/// by its revision, and <see cref="KeyIndex"/> keeps the order of the keys. Decision 0005 has the reasons.
 /// </summary>
 /// <remarks>
-/// The bytes of a record are in <see cref="LoggedRecord"/>. What survives the process is the newest checkpoint
-/// (<see cref="RecordCheckpoints"/>): the rest is replayed from the replicated log.
+/// <see cref="LoggedRecord"/> describes the bytes of a record. Only the newest checkpoint survives the process
+/// (<see cref="RecordCheckpoints"/>). Later writes are replayed from the replicated log.
 /// </remarks>
 internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 {
     /// <summary>
-    /// Largest record that FASTER gets, because it must fit into a page. A larger one is stored in pieces.
+    /// The largest record that is stored whole, in bytes. A record must fit into one of FASTER's pages, so a larger one
+    /// is stored in pieces.
     /// </summary>
     public const int MaxRecordBytes = RecordPieces.MaxWholeBytes;
 
-    /// <summary>The record files are <c>hlog.log.0, .1, …</c></summary>
+    /// <summary>
+    /// The base name of the record files, which are called <c>hlog.log.0</c>, <c>hlog.log.1</c> and so on.
+    /// </summary>
     public const string FileName = "hlog.log";
 
-    // All keys have one hash.
+    // FASTER's hash table can be tiny, because all keys have the same hash (see OneHash).
     private const long LeastIndexBytes = 4096;
 
     private readonly RecordStoreOptions options;
@@ -111,11 +114,11 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     RecordRepair IStoredRecords.Repair => repair;
 
     /// <inheritdoc/>
-    /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>
+    /// <remarks>Files that the previous checkpoint still needs count until they are deleted.</remarks>
     public long SizeBytes => store.Log.TailAddress - device.Files.FirstAddress;
 
     /// <inheritdoc/>
-    /// <remarks>It throws if the store has failed. So the member stops also when nothing is written.</remarks>
+    /// <remarks>It throws if the store has failed, so that the member stops even while nothing is written.</remarks>
     public bool WantsCheckpoint
     {
         get
@@ -127,16 +130,16 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
     /// <inheritdoc/>
     /// <remarks>
-    /// FASTER's header, the key, the length, the checksum, and what rounding up to eight adds on average.
+    /// The sum is FASTER's header, the key, the length, the checksum, and the average padding to a multiple of eight.
     /// </remarks>
     public int RecordOverheadBytes => 8 + 16 + 4 + LoggedRecord.ChecksumBytes + 4;
 
-    /// <summary>For tests: see <see cref="ClearedPages"/>.</summary>
+    /// <summary>For tests: the bytes of memory that <see cref="ClearedPages"/> has released.</summary>
     internal long GivenBackBytes { get; }
 
     internal RecordDevice Device => device;
 
-    /// <summary>Gives space back; null without checkpoints.</summary>
+    /// <summary>The part that reclaims disk space, or null if this store takes no checkpoints.</summary>
     internal RecordReclaim? Reclaimer => reclaim;
 
     internal DiskReads Disk => disk;
@@ -145,12 +148,12 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
     internal RecordErrors Errors => errors;
 
-    /// <summary>Where the log begins.</summary>
+    /// <summary>The first address of the record log that is still in use.</summary>
     internal long BeginAddress => addresses.Begin;
 
     /// <summary>
-    /// Empties the directory and opens a store in it. <paramref name="onError"/> is called once, from any thread, when
-    /// the store fails for good. Without a target it takes no checkpoints.
+    /// Empties the directory and opens a new store in it. <paramref name="onError"/> is called once, from any thread,
+    /// when the store fails for good. Without a <paramref name="target"/>, the store takes no checkpoints.
     /// </summary>
     public static FasterRecordStore Open(
         string directory,
@@ -176,8 +179,9 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     /// <summary>
     /// Opens the store as it was at a checkpoint. Damaged records are repaired while it runs.
     /// </summary>
-    /// <exception cref="LoomException">Corruption: the record files are not what the checkpoint was taken of. Or a record
-    /// from <paramref name="intactFrom"/> on is damaged: the log can bring these again.</exception>
+    /// <exception cref="LoomException">Corruption: the record files do not match the checkpoint. Or a record at or
+    /// after the address <paramref name="intactFrom"/> is damaged, which a replay of the Raft log can write
+    /// again.</exception>
     public static FasterRecordStore Recover(
         string directory,
         RecordStoreOptions options,
@@ -191,7 +195,8 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     {
         RecordLoad load = new(directory, from, fromPath, rebuild);
 
-        // Older files are left to the scrub: to read them would take as long as the state is large.
+        // Verify only the newest records. Reading all files would take time in proportion to the state, so the scrub
+        // verifies the older ones later.
         List<RecordKey> stubs = [];
         List<RecordKey> damaged = load.FindDamaged(load.Extent.Hot, stubs);
         if (damaged.Select(load.Addresses.Find).FirstOrDefault(address => address >= intactFrom) is > 0 and long place)
@@ -262,7 +267,10 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     }
 
     /// <inheritdoc/>
-    /// <remarks>Pages are written whole, and the end of one that the next record did not fit into is lost.</remarks>
+    /// <remarks>
+    /// It reserves more than the records take, because pages are written whole, and the end of a page is wasted if the
+    /// next record does not fit.
+    /// </remarks>
     public bool TryReserve(long bytes, long largest, out string? obstacle)
     {
         errors.ThrowIfAny();
@@ -293,7 +301,9 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
         return hasBegun;
     }
 
-    /// <summary>For tests: does something inside of FASTER, so that no checkpoint can begin meanwhile.</summary>
+    /// <summary>
+    /// For tests: runs an action while this thread is inside FASTER, so that no checkpoint can start meanwhile.
+    /// </summary>
     internal void ActInside(Action act)
     {
         using RecordSession session = NewSession();
@@ -302,7 +312,10 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
         session.UnsafeContext.EndUnsafe();
     }
 
-    /// <summary>Waits until no checkpoint is under way. False: it takes longer.</summary>
+    /// <summary>
+    /// Waits until no checkpoint is under way. Returns false if one still is at the deadline, which is a value of
+    /// <see cref="Environment.TickCount64"/>.
+    /// </summary>
     public bool AwaitCheckpoint(long untilTicks) => checkpoints is null || checkpoints.Await(untilTicks);
 
     public void Maintain(IRecordOwner owner)
@@ -312,7 +325,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     }
 
     /// <inheritdoc/>
-    /// <remarks>The hints hold the names of keys, so they go too.</remarks>
+    /// <remarks>It also deletes the old hint files, because they hold the names of keys.</remarks>
     public bool TryErase(long revision)
     {
         if (reclaim?.TryErase(revision) == false)
@@ -394,13 +407,13 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     }
 
     /// <summary>
-    /// From now on a read throws Stopped. If the disk holds up a thread, everything stays as it is until the process
-    /// ends: FASTER's calls do not come back from a store that is gone.
+    /// Closes the store, after which reads fail with Stopped. If a thread hangs in the disk, FASTER and the files stay
+    /// open until the process ends, because a call into a disposed FASTER store would never return.
     /// </summary>
     public void Dispose() => Close();
 
     /// <inheritdoc cref="Dispose"/>
-    /// <returns>False: a thread hangs in the disk and may still write there.</returns>
+    /// <returns>False if a thread hangs in the disk, and may still write to the directory.</returns>
     public bool Close()
     {
         if (closed)
@@ -412,8 +425,8 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
         closed = true;
         long until = Environment.TickCount64 + options.CloseMilliseconds;
 
-        // What writes ends in any case: a page that is being written belongs to the store, and the directory to the
-        // next who opens it.
+        // Stop every writer, even if another one hangs. A page that is being written is memory of this store, and the
+        // directory will belong to the next store that opens it.
         writing =
             !repairs.Close(until)
             | !(reclaim?.Close(until) ?? true)
@@ -427,8 +440,8 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
         if (store.SystemState.Phase != Phase.REST)
         {
-            // A checkpoint that did not end: the next step of a session, its end too, would go on with it, on a device
-            // that is gone.
+            // A checkpoint has not finished. The next step of a session, even its disposal, would continue that
+            // checkpoint on a device that is closed.
             return true;
         }
 
@@ -437,6 +450,9 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
         return true;
     }
 
-    /// <summary>What a start has found of a checkpoint.</summary>
+    /// <summary>
+    /// What a start has loaded from a checkpoint: FASTER's metadata, the addresses of the records, and the records that
+    /// need repair.
+    /// </summary>
     private sealed record Recovered(byte[] Log, RecordLoad Load, List<RecordKey> Damaged);
 }

@@ -3,13 +3,13 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
 
-/// <summary>A copy of a record that is not verified yet, and the checksum that stood before it.</summary>
-/// <param name="buffer">Takes the record if it fits; null: it gets an array of its own.</param>
+/// <summary>Holds an unverified copy of a record, and the checksum that was stored with it.</summary>
+/// <param name="buffer">Receives the record if it fits. Otherwise, or if it is null, an array is allocated.</param>
 internal struct FoundRecord(byte[]? buffer)
 {
     private byte[]? bytes = buffer;
 
-    // 0: nothing that could be a record was found.
+    // The length of the record, or 0 if the bytes had no plausible header.
     private int length;
     private uint checksum;
 
@@ -18,10 +18,13 @@ internal struct FoundRecord(byte[]? buffer)
     public readonly bool IsIntact(RecordKey key) =>
         length > 0 && RecordChecksum.Of(key, bytes.AsSpan(0, length)) == checksum;
 
-    /// <summary>Copies what there is of a record. Its length may be damaged, so it is believed within bounds only.</summary>
-    /// <param name="logged">The log from the record's address on.</param>
-    /// <param name="room">Bytes from there to the end of the page.</param>
-    /// <returns>The part that lies behind <paramref name="logged"/>, for the caller to fill.</returns>
+    /// <summary>
+    /// Copies as much of a record as <paramref name="logged"/> holds. The length in the header may be damaged, so it is
+    /// accepted only within bounds.
+    /// </summary>
+    /// <param name="logged">The bytes of the log from the record's address on.</param>
+    /// <param name="room">The number of bytes from that address to the end of the page.</param>
+    /// <returns>The rest of the record, which the caller must still read. It is empty if nothing is missing.</returns>
     public Span<byte> Take(ReadOnlySpan<byte> logged, int room)
     {
         const int Offset = LoggedRecord.RecordOffset;

@@ -3,22 +3,28 @@ using Loom.Raft.Platform;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The directory <c>given-up</c>. What cannot be used here may be all that there is: the same trouble (a limit, a
-/// driver, a version) may have made the others give theirs up in the same hour. So it is kept there, until a snapshot
-/// has taken its place.
+/// Moves records that a member cannot use into the directory <c>given-up</c>, and keeps them there until a snapshot has
+/// replaced them.
 /// </summary>
+/// <remarks>
+/// They are not deleted at once, because they may be the last copy. The same cause, such as a limit, a driver or a
+/// version, may have made the other members give up their records in the same hour.
+/// </remarks>
 internal sealed class GivenUpRecords(CheckpointFiles files, RecordGenerations generations)
 {
     public const string Name = "given-up";
 
     private readonly string kept = Path.Combine(files.Directory, Name);
 
-    /// <summary>Moves everything there. Durable on return.</summary>
+    /// <summary>
+    /// Moves all record files and checkpoints into <c>given-up</c>, and returns when that is durable.
+    /// </summary>
     public void Take()
     {
         if (Directory.Exists(kept))
         {
-            // Given up before, and nothing has come in its place: what stands here now is that nothing.
+            // An earlier start has given up the real state, and no snapshot has come since. So the present files hold
+            // nothing worth keeping.
             return;
         }
 
@@ -46,10 +52,13 @@ internal sealed class GivenUpRecords(CheckpointFiles files, RecordGenerations ge
         files.Flush();
     }
 
-    /// <summary>It may have the only copy of a value that the snapshot has lost (S9). Null: nothing is kept.</summary>
+    /// <summary>
+    /// Returns a reader for the records that were given up, or null if there are none. They may have the only copy of a
+    /// value that the snapshot has lost (rule S9).
+    /// </summary>
     public RecordSalvage? Read() => Directory.Exists(kept) ? new([kept]) : null;
 
-    /// <summary>There is a state in its place.</summary>
+    /// <summary>Deletes the records that were given up. Call it once the member has a usable state again.</summary>
     public void Delete()
     {
         if (Directory.Exists(kept))

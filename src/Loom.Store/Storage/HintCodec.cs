@@ -5,20 +5,25 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
 
-/// <summary>What a start needs of a record, and where the record stands. The key is valid during the call only.</summary>
+/// <summary>
+/// Receives a record's address and all that a start needs to know about the record, which is all but its value. The key
+/// in <paramref name="header"/> is valid only during the call.
+/// </summary>
 internal delegate void RecordVisitor(long address, RecordKey at, in RecordHeader header, RecordMark mark);
 
-/// <summary>An intact block of hints: all records between two addresses.</summary>
+/// <summary>An intact block of a hint file, with the hints of all records between two addresses.</summary>
 internal readonly record struct HintBlock(long From, long Until, ReadOnlyMemory<byte> Records);
 
 /// <summary>
-/// The bytes of a hint file: small blocks, so that damage takes few hints. Little-endian; a number has seven bits in each
-/// byte, and a signed one has its sign in the lowest bit.
+/// Encodes and decodes hint files (see <see cref="HintFiles"/>). A file consists of small blocks, so that damage
+/// destroys only a few hints. Fixed-size fields are little-endian. The other numbers are varints with seven bits in
+/// each byte, and a signed one has its sign in the lowest bit.
 /// <code>
-/// 0 "LMHB" | 4 i32 bytes of the block | 8 u32 CRC-32C of all other bytes | 12 i64 first address | 20 i64 address of the end
+/// 0 "LMHB" | 4 i32 bytes of the block | 8 u32 CRC-32C of all other bytes
+/// 12 i64 first address | 20 i64 address of the end
 /// 28 for each record:
-///    (address - that before) / 8 | signed main - that before | signed sub | u8 flags: 1 tombstone, 2 lease
-///    bytes that the key shares with that before | bytes that follow | they
+///    (address - previous address) / 8 | signed main - previous main | signed sub | u8 flags: 1 tombstone, 2 lease
+///    bytes that the key shares with the previous key | number of further bytes of the key | those bytes
 ///    signed main - create | version | i64 lease, if it has one | bytes of the whole record | u64 its hash
 /// </code>
 /// </summary>
@@ -29,7 +34,7 @@ internal sealed class HintCodec
     private const byte Tombstone = 1;
     private const byte HasLease = 2;
 
-    // Eight numbers of ten bytes at most, the flags, the lease and the hash.
+    // The maximum size of a hint without its key: eight numbers of up to ten bytes, the flags, the lease and the hash.
     private const int MostBesideKey = 97;
 
     private readonly ArrayBufferWriter<byte> bytes = new();
@@ -40,19 +45,19 @@ internal sealed class HintCodec
     private long address;
     private long main;
 
-    /// <summary>The blocks that have ended.</summary>
+    /// <summary>The bytes of all blocks that are finished.</summary>
     public ReadOnlySpan<byte> Blocks => blocks.WrittenSpan;
 
     private static ReadOnlySpan<byte> Magic => "LMHB"u8;
 
-    /// <summary>Begins the hints of the records from an address on.</summary>
+    /// <summary>Starts a new block for the records from an address on.</summary>
     public void Begin(long from)
     {
         bytes.ResetWrittenCount();
         (first, address, main, keyLength) = (from, from, 0, 0);
     }
 
-    /// <summary>There is no further record below this address.</summary>
+    /// <summary>Finishes the current block, which then covers all records below <paramref name="until"/>.</summary>
     public void End(long until)
     {
         if (until == first)
@@ -73,7 +78,7 @@ internal sealed class HintCodec
     public void Add(long place, RecordKey at, ReadOnlyMemory<byte> stored) =>
         Add(place, at, RecordCodec.ReadHeader(at, stored.Span), RecordPieces.MarkOf(at, stored.Span));
 
-    /// <summary>In the order of their addresses.</summary>
+    /// <summary>Adds the hint of one record. Records must be added in the order of their addresses.</summary>
     public void Add(long place, RecordKey at, in RecordHeader header, RecordMark mark)
     {
         if (bytes.WrittenCount >= FullBlockBytes)
@@ -108,7 +113,7 @@ internal sealed class HintCodec
         SetKey(shared, own);
     }
 
-    /// <summary>The intact blocks of a file.</summary>
+    /// <summary>Returns the intact blocks of a hint file, and skips damaged bytes between them.</summary>
     public static IEnumerable<HintBlock> Split(ReadOnlyMemory<byte> file)
     {
         while (file.Span.IndexOf(Magic) is >= 0 and int at)
@@ -142,7 +147,7 @@ internal sealed class HintCodec
             : null;
     }
 
-    /// <summary>Shows the records of a block that stand between two addresses.</summary>
+    /// <summary>Calls <paramref name="visit"/> for each record of a block that lies between two addresses.</summary>
     public void Read(HintBlock block, long from, long until, RecordVisitor visit)
     {
         (address, main, keyLength) = (block.From, 0, 0);

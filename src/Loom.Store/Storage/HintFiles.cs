@@ -6,12 +6,15 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The files <c>hints.0, .1, …</c> beside the record files of the same numbers. They are a second copy of all but the
-/// values. So a start needs no value, and a damaged record keeps its key (decision 0080). Where hints are missing, the
-/// records are read. Any thread; one of them writes.
+/// Reads and writes the hint files <c>hints.0</c>, <c>hints.1</c> and so on. Each is a second copy of all but the
+/// values in the record file with the same number.
 /// </summary>
-/// <param name="directory">Of one generation of records.</param>
-/// <param name="segmentBytes">Of a record file.</param>
+/// <remarks>
+/// With hints, a start need not read any value, and the key of a damaged record is still known (decision 0080). Where
+/// hints are missing, the records themselves are read. Any thread may read, but only one may write.
+/// </remarks>
+/// <param name="directory">The directory of one generation of records.</param>
+/// <param name="segmentBytes">The size of a record file.</param>
 internal sealed class HintFiles(string directory, int segmentBytes)
 {
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
@@ -20,11 +23,11 @@ internal sealed class HintFiles(string directory, int segmentBytes)
 
     public long EndOfFile(long address) => ((address / segmentBytes) + 1) * segmentBytes;
 
-    /// <summary>Goes through the addresses from one to another, in order.</summary>
+    /// <summary>Reads the hints for a range of addresses, in order.</summary>
     /// <param name="from">The first address.</param>
-    /// <param name="until">The address behind the last record.</param>
-    /// <param name="visit">Sees the records that have hints.</param>
-    /// <param name="gap">Sees where each range without hints begins and ends.</param>
+    /// <param name="until">The address after the last record.</param>
+    /// <param name="visit">Is called for each record that has a hint.</param>
+    /// <param name="gap">Is called with the start and the end of each range that has no hints.</param>
     public void Read(long from, long until, RecordVisitor? visit, Action<long, long>? gap)
     {
         HintCodec codec = new();
@@ -61,10 +64,10 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     }
 
     /// <summary>
-    /// Writes the hints that are missing between two addresses of a checkpoint. They are not flushed: a block that a
-    /// crash tears fails its checksum.
+    /// Writes the missing hints for a range of addresses that a checkpoint covers. They are not flushed, because a
+    /// block that a crash tears fails its checksum, and only counts as missing.
     /// </summary>
-    /// <returns>False: records were damaged.</returns>
+    /// <returns>False if the scan has found damaged records.</returns>
     public bool Complete(long from, long until, RecordLogScan scan)
     {
         bool isIntact = true;
@@ -85,7 +88,9 @@ internal sealed class HintFiles(string directory, int segmentBytes)
         return isIntact;
     }
 
-    /// <summary>The stubs of those records that have hints. It reads each file once.</summary>
+    /// <summary>
+    /// Returns a stub (all but the value) for each of these records that has a hint. It reads each hint file only once.
+    /// </summary>
     public Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records, RecordAddresses addresses)
     {
         Dictionary<RecordKey, byte[]> stubs = [];
@@ -107,14 +112,17 @@ internal sealed class HintFiles(string directory, int segmentBytes)
         }
     }
 
-    /// <summary>Deletes the files that say nothing of an address from this one on.</summary>
+    /// <summary>Deletes the hint files that cover only addresses below this one.</summary>
     public void DeleteBelow(long address) =>
         RecordFiles
             .SegmentsOf(path)
             .FindAll(segment => (segment + 1L) * segmentBytes <= address)
             .ForEach(segment => File.Delete(PathOf(segment)));
 
-    /// <summary>Deletes the hints from an address on. Durable on return: other records may be written there.</summary>
+    /// <summary>
+    /// Deletes the hints from an address on. It returns when that is durable, because other records may then be written
+    /// at those addresses.
+    /// </summary>
     public void CutFrom(long address)
     {
         List<int> stale = RecordFiles.SegmentsOf(path).FindAll(segment => (long)segment * segmentBytes >= address);
@@ -131,7 +139,9 @@ internal sealed class HintFiles(string directory, int segmentBytes)
         }
     }
 
-    /// <summary>In place, because the disk may be full.</summary>
+    /// <summary>
+    /// Rewrites a hint file with only the hints below an address. It writes in place, because the disk may be full.
+    /// </summary>
     private void Rewrite(long segment, List<HintBlock> kept, long until)
     {
         HintCodec reader = new(),
@@ -149,7 +159,9 @@ internal sealed class HintFiles(string directory, int segmentBytes)
         Posix.FlushData(PathOf(segment), file);
     }
 
-    /// <summary>The intact blocks of a file, by their addresses. A file that the disk cannot read has none.</summary>
+    /// <summary>
+    /// Returns the intact blocks of a hint file, sorted by address. A missing or unreadable file has none.
+    /// </summary>
     private List<HintBlock> Blocks(long segment)
     {
         try

@@ -5,18 +5,23 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Keeps the space of record files from a life (a run of this member) that left no checkpoint (S6). They become the
-/// first, empty files of the next life. What the earlier life had applied is applied again from the log, and their
-/// space lets that work on a full disk. If the files were deleted, another file could take the space first, such as the
-/// log's own reserve.
+/// Reuses the disk space of record files from a run of this member that left no checkpoint (rule S6). They become the
+/// first, empty files of the next run.
 /// </summary>
+/// <remarks>
+/// The new run replays from the Raft log what the earlier one had applied, and the old space lets it do so on a full
+/// disk. If the files were deleted, another file could take the space first, such as the Raft log's own reserve.
+/// </remarks>
 internal static class KeptSpace
 {
-    // A life that left no checkpoint has written little (one is taken after 32 MiB); of more, the rest of the disk has
-    // the use.
+    // A run without a checkpoint has written little, because one is taken after 32 MiB. Further files are deleted, so
+    // that other users of the disk get their space.
     private const int MostFiles = 8;
 
-    /// <summary>Empties <c>FILE.0, FILE.1, …</c>: they read as zeros. What cannot be kept is deleted.</summary>
+    /// <summary>
+    /// Fills the files <c>FILE.0</c>, <c>FILE.1</c> and so on with zeros, and renumbers them from 0. Files that cannot
+    /// be kept are deleted.
+    /// </summary>
     public static void Empty(string file, long segmentBytes)
     {
         int kept = 0;
@@ -25,7 +30,7 @@ internal static class KeptSpace
             string path = string.Create(CultureInfo.InvariantCulture, $"{file}.{segment}");
             if (kept < MostFiles && TryEmpty(path, segmentBytes))
             {
-                // Ascending, and never above its own number: the name is free.
+                // The new name is free, because the files come in ascending order and no number ever grows.
                 string name = string.Create(CultureInfo.InvariantCulture, $"{file}.{kept++}");
                 if (name != path)
                 {
@@ -52,7 +57,7 @@ internal static class KeptSpace
 
             if (!Posix.TryZero(path, handle, 0, length))
             {
-                // A file system without the call, such as tmpfs.
+                // The file system cannot zero a range (tmpfs, for example), so write the zeros.
                 byte[] zeros = new byte[64 * 1024];
                 for (long at = 0; at < length; at += zeros.Length)
                 {

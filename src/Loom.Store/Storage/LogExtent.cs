@@ -2,13 +2,16 @@ using FASTER.core;
 
 namespace Loom.Store.Storage;
 
-/// <summary>Addresses of FASTER's log at a checkpoint.</summary>
-/// <param name="Begin">The first byte in use.</param>
-/// <param name="End">The byte after the last one.</param>
-/// <param name="Hot">From here on the records were in memory: the start of a page, or the begin.</param>
+/// <summary>The range of addresses that FASTER's log had at a checkpoint.</summary>
+/// <param name="Begin">The address of the first byte in use.</param>
+/// <param name="End">The address after the last byte.</param>
+/// <param name="Hot">The address from which the records were in memory. It is the start of a page, or
+/// <paramref name="Begin"/>.</param>
 internal readonly record struct LogExtent(long Begin, long End, long Hot)
 {
-    /// <exception cref="CheckpointDamagedException">That cannot be.</exception>
+    /// <summary>Reads the addresses from FASTER's metadata in a checkpoint.</summary>
+    /// <exception cref="CheckpointDamagedException">The metadata is unreadable, or its addresses are
+    /// impossible.</exception>
     public static LogExtent Of(string path, CheckpointFile checkpoint)
     {
         try

@@ -4,8 +4,8 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// A record as it stands on FASTER's log. It takes a multiple of 8 bytes. Records do not cross pages: the rest of a
-/// page is zero.
+/// Reads the layout that a record has in FASTER's log. A record takes a multiple of 8 bytes, and never crosses the end
+/// of a page. The unused rest of a page is zero.
 /// <code>
 /// offset 0  FASTER's word, which nothing reads again
 ///        8  main i64
@@ -17,20 +17,26 @@ namespace Loom.Store.Storage;
 /// </summary>
 internal static class LoggedRecord
 {
-    /// <summary>Where the length stands: that of the checksum and the record.</summary>
+    /// <summary>The offset of the length field, which counts the bytes of the checksum and the record.</summary>
     public const int SizeOffset = 24;
 
     public const int ChecksumBytes = sizeof(uint);
 
-    /// <summary>Where the record itself begins.</summary>
+    /// <summary>The offset of the record itself, after the header.</summary>
     public const int RecordOffset = 32;
 
     public const int Alignment = 8;
 
-    /// <summary>Bytes of the record at the front of what is left of a page, by its header. 0: that is no header.</summary>
+    /// <summary>
+    /// Returns the length of the record at the start of <paramref name="rest"/>, which reaches to the end of its page.
+    /// It returns 0 if the bytes are no plausible header.
+    /// </summary>
     public static int RecordBytes(ReadOnlySpan<byte> rest) => RecordBytes(rest, rest.Length);
 
-    /// <summary>As above, where only a part of those <paramref name="room"/> bytes is at hand.</summary>
+    /// <summary>
+    /// Returns the length of the record at the start of <paramref name="rest"/>, or 0 if the bytes are no plausible
+    /// header. The span may have only some of the <paramref name="room"/> bytes that are left in the page.
+    /// </summary>
     public static int RecordBytes(ReadOnlySpan<byte> rest, int room)
     {
         int size = rest.Length < RecordOffset ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest[SizeOffset..]);
@@ -38,13 +44,16 @@ internal static class LoggedRecord
         return size > ChecksumBytes && size - ChecksumBytes <= most ? size - ChecksumBytes : 0;
     }
 
-    /// <summary>Bytes that a record takes on the log.</summary>
+    /// <summary>Returns how many bytes a record takes in the log, with its header and padding.</summary>
     public static int Length(int recordBytes) => (RecordOffset + recordBytes + Alignment - 1) & -Alignment;
 
     public static RecordKey KeyOf(ReadOnlySpan<byte> rest) =>
         new(BinaryPrimitives.ReadInt64LittleEndian(rest[8..]), BinaryPrimitives.ReadInt32LittleEndian(rest[16..]));
 
-    /// <summary>Whether an intact record stands at the front. The zero is looked at first: a search tries many places.</summary>
+    /// <summary>
+    /// Returns whether the bytes start with an intact record. It tests the zero field before the checksum, because a
+    /// search after damage tries many offsets.
+    /// </summary>
     public static bool IsIntact(ReadOnlySpan<byte> rest) =>
         RecordBytes(rest) is > 0 and int bytes
         && BinaryPrimitives.ReadInt32LittleEndian(rest[20..]) == 0

@@ -3,23 +3,27 @@ using FASTER.core;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads the records that FASTER has in memory, by their address. Any thread, without a session: a reader holds up
-/// neither the writer nor a checkpoint.
+/// Reads the records that FASTER has in memory, by their address. Any thread may read. It needs no FASTER session, so a
+/// reader delays neither the writer nor a checkpoint.
 /// </summary>
 /// <remarks>
-/// FASTER's pages are a ring of pinned arrays that live as long as the store object, also after it is disposed. It
-/// raises its head address before it clears a page. So a copy is good if the record is above the head afterwards.
+/// FASTER's pages are a ring of pinned arrays that live as long as the store object, even after it is disposed of.
+/// FASTER raises its head address before it clears a page for reuse. So a reader copies first, and the copy is valid if
+/// the record's address is still at or above the head afterwards.
 /// </remarks>
 internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, int pageBytes)
 {
     private readonly nint[] starts = new nint[log.BufferSize];
     private readonly int pageBits = int.Log2(pageBytes);
 
-    /// <summary>FASTER has shown where an address is in its memory. Before a reader can know that address.</summary>
+    /// <summary>
+    /// Remembers where the page of a log address lies in memory. It must be called before any reader can learn that
+    /// address.
+    /// </summary>
     public void Locate(long address, nint pointer) =>
         starts[(address >> pageBits) & (starts.Length - 1)] = pointer - (nint)(address & (pageBytes - 1));
 
-    /// <summary>Asks the processor for the beginning of a record that will be copied soon.</summary>
+    /// <summary>Prefetches the start of a record that will be copied soon into the CPU cache.</summary>
     public void Prefetch(long address)
     {
         if (address >= log.HeadAddress)
@@ -32,7 +36,9 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
         }
     }
 
-    /// <summary>False: the record is only in the files.</summary>
+    /// <summary>
+    /// Copies the record at an address. Returns false if it is no longer in memory, and must be read from the files.
+    /// </summary>
     public bool TryCopy(long address, ref FoundRecord found)
     {
         if (address < log.HeadAddress)
@@ -44,7 +50,9 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
         return IsStillThere(address);
     }
 
-    /// <summary>Copies bytes of one page. False: they are only in the files.</summary>
+    /// <summary>
+    /// Copies bytes of one page. Returns false if they are no longer in memory, and must be read from the files.
+    /// </summary>
     public bool TryCopy(long address, Span<byte> target)
     {
         if (address < log.HeadAddress)
@@ -56,7 +64,7 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
         return IsStillThere(address);
     }
 
-    /// <summary>Bytes from an address to the end of its page.</summary>
+    /// <summary>Returns the number of bytes from an address to the end of its page.</summary>
     public int RoomAt(long address) => pageBytes - (int)(address & (pageBytes - 1));
 
     private bool IsStillThere(long address)
@@ -67,7 +75,10 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
         return isStillThere;
     }
 
-    /// <summary>At a start, before any reader: the memory of the addresses from one to another within a page.</summary>
+    /// <summary>
+    /// Returns the memory of a range of addresses within one page, so that a start can fill it. Use it only before
+    /// there are readers.
+    /// </summary>
     public Span<byte> Between(long from, long until) => new(PointerTo(from), (int)(until - from));
 
     private byte* PointerTo(long address) =>

@@ -5,8 +5,9 @@ using Loom.Raft.Platform;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Where an observer keeps its records while it runs: a new private folder, so that observers can share a directory and
-/// never touch a member's files. It is deleted at the end, or after a crash by the next observer there.
+/// The folder in which an observer keeps its records while it runs. Each observer creates a new private one, so that
+/// observers can share a directory and never touch a member's files. The folder is deleted when the observer closes or,
+/// after a crash, by the next observer that starts there.
 /// </summary>
 internal sealed class ObserverDirectory : IDisposable
 {
@@ -17,11 +18,13 @@ internal sealed class ObserverDirectory : IDisposable
 
     private readonly DirectoryLock held;
 
-    /// <param name="dataDirectory">The option. Its default stands for the system's temporary directory.</param>
-    /// <exception cref="RaftException">CannotOpen: the folder cannot be made.</exception>
+    /// <summary>Creates and locks a new folder, and deletes those that crashed observers have left.</summary>
+    /// <param name="dataDirectory">The value of the option DataDirectory. If it is the default, the system's temporary
+    /// directory is used.</param>
+    /// <exception cref="RaftException">CannotOpen: the folder cannot be created.</exception>
     public ObserverDirectory(string dataDirectory)
     {
-        // A named store has its name behind the default.
+        // The default of a keyed store has the store's name as a suffix.
         bool isDefault = $"{dataDirectory}-".StartsWith(
             $"{RaftOptionTable.DataDirectory.Default}-",
             StringComparison.Ordinal
@@ -53,7 +56,9 @@ internal sealed class ObserverDirectory : IDisposable
             }
         });
 
-    /// <summary>A folder that is in use, or that another user owns, stays.</summary>
+    /// <summary>
+    /// Runs a deletion and ignores its failure, so a folder that is in use, or that another user owns, stays.
+    /// </summary>
     private static void Try(Action delete)
     {
         try

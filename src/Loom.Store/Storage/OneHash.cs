@@ -3,8 +3,8 @@ using FASTER.core;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Gives all keys one hash. <see cref="RecordAddresses"/> finds the records, so FASTER's table needs neither memory nor
-/// time (decision 0005).
+/// A comparer that gives all of FASTER's keys the same hash. Loom finds records through <see cref="RecordAddresses"/>,
+/// so FASTER's own hash table should cost neither memory nor time (decision 0005).
 /// </summary>
 internal sealed class OneHash : IFasterEqualityComparer<StoredKey>
 {

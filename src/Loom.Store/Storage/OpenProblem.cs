@@ -3,15 +3,15 @@ using Loom.Raft.Platform;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Tells what keeps a file from being read <i>now</i> (a limit, a permission, memory, a full disk) from damage. Only
-/// damage may make a member give its state up: of anything else the bytes may be whole, and the same obstacle may stand
-/// on every member at once.
+/// Distinguishes damage from an obstacle that only keeps a file from being read now: a limit, a permission, a lack of
+/// memory or a full disk. Only damage may make a member give up its state. After an obstacle the bytes may be intact,
+/// and the same obstacle may hit every member at once.
 /// </summary>
 internal static class OpenProblem
 {
     /// <summary>
-    /// The obstacle behind a failure, or null: it is damage, or no matter of the system. A file that is not there is
-    /// damage.
+    /// Returns the exception in a chain that shows an obstacle. It returns null if the failure is damage, or does not
+    /// come from the operating system. A missing file counts as damage.
     /// </summary>
     public static Exception? Of(Exception failure)
     {

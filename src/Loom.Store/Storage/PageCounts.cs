@@ -1,6 +1,6 @@
 namespace Loom.Store.Storage;
 
-/// <summary>A number for each page of the log. One writer; readers from any thread.</summary>
+/// <summary>Keeps a counter for each page of the record log. One thread writes, and any thread may read.</summary>
 internal sealed class PageCounts(int pageBytes)
 {
     private readonly int pageBits = int.Log2(pageBytes);
@@ -26,7 +26,9 @@ internal sealed class PageCounts(int pageBytes)
         counts[at] += change;
     }
 
-    /// <summary>No page below that of this address is counted again.</summary>
+    /// <summary>
+    /// Frees the counters of the pages below that of this address. They must not be changed afterwards.
+    /// </summary>
     public void DropBelow(long address)
     {
         (long first, int[] counts) = window;

@@ -4,13 +4,13 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Where each record stands in the log. One writer; readers from any thread, without locks. It takes 20 to 40 bytes
-/// for each record, and grows with them.
+/// Maps the position of each record (its revision) to its address in FASTER's log. One thread writes, and any thread
+/// may read without a lock. It takes 20 to 40 bytes for each record.
 /// </summary>
 /// <remarks>
-/// A hash table with open addressing, in parts, so that growing copies only one small part at a time. Four records
-/// that follow each other share 64 bytes: the writer misses the processor's cache once for all of them. A slot whose
-/// address lies below <see cref="Begin"/> is free.
+/// It is a hash table with open addressing. The table is split into parts, so that growing copies only one small part
+/// at a time. Four consecutive records share 64 bytes, so the writer has only one cache miss for all of them. A slot
+/// whose address lies below <see cref="Begin"/> is free.
 /// </remarks>
 internal sealed class RecordAddresses
 {
@@ -23,16 +23,20 @@ internal sealed class RecordAddresses
 
     private readonly Slot[][] parts = new Slot[Parts][];
 
-    // Of each place in a group apart: a search stays at one place, and must meet a slot that was never used.
+    // The used slots of each part, counted separately for each of the four places in a group. A search stays at one
+    // place, and needs a slot there that was never used in order to end.
     private readonly int[] used = new int[Parts * Group];
 
-    // The few ids that hold high bits of a sub revision, with the last address of each: only they lead back to the key.
+    // The few ids that include high bits of a sub revision, with those bits and the last address of each. KeyIn needs
+    // the bits to recover the record's position from such an id.
     private readonly ConcurrentDictionary<long, (int HighSub, long Address)> folded = new(1, 0);
     private readonly PageCounts pages;
     private long begin = Nowhere + 1;
 
-    /// <param name="pageBytes">Of the log.</param>
-    /// <param name="expected">So many records fill it to two thirds. More cost time only.</param>
+    /// <summary>Creates an empty table.</summary>
+    /// <param name="pageBytes">The size of a page of the log.</param>
+    /// <param name="expected">The expected number of records, which fill the table to two thirds. More records only
+    /// cost the time to grow.</param>
     public RecordAddresses(int pageBytes, long expected = 0)
     {
         pages = new(pageBytes);
@@ -42,7 +46,7 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>Where the log begins: what stood below is gone. It only rises.</summary>
+    /// <summary>The first address of the log. Records below it no longer exist. It never decreases.</summary>
     public long Begin
     {
         get => Volatile.Read(ref begin);
@@ -57,13 +61,13 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>The writer: no record above this one was ever set.</summary>
+    /// <summary>The highest position that was ever set. Only the writer's thread may read it.</summary>
     public RecordKey Greatest { get; private set; } = RecordKey.BeforeAll;
 
-    /// <summary>How many records stand in the page of an address.</summary>
+    /// <summary>Returns how many records the table places in the page of an address.</summary>
     public int CountInPage(long address) => pages.Of(address);
 
-    /// <summary>The records at some addresses. It walks the whole table.</summary>
+    /// <summary>Returns the records whose addresses match a predicate. It scans the whole table.</summary>
     public List<RecordKey> FindAll(Predicate<long> isWanted)
     {
         List<RecordKey> found = [];
@@ -87,11 +91,16 @@ internal sealed class RecordAddresses
         return found;
     }
 
-    /// <summary>Those of the records that have not moved to an address from <paramref name="until"/> on, and are not forgotten.</summary>
+    /// <summary>
+    /// Returns those of the records that still lie below <paramref name="until"/>, with their addresses. Records that
+    /// were moved beyond it, or forgotten, are left out.
+    /// </summary>
     public IEnumerable<(RecordKey At, long Address)> Below(long until, IEnumerable<RecordKey> records) =>
         records.Select(at => (At: at, Address: Find(at))).Where(one => one.Address != 0 && one.Address < until);
 
-    /// <summary>For a scan: gathers the records that are stored as stubs.</summary>
+    /// <summary>
+    /// Returns a visitor for a scan, which adds each record that is currently stored as a stub to the list.
+    /// </summary>
     public StoredVisitor StubsTo(List<RecordKey> stubs) =>
         (address, at, stored) =>
         {
@@ -101,7 +110,7 @@ internal sealed class RecordAddresses
             }
         };
 
-    /// <summary>The writer: a record is not there any more.</summary>
+    /// <summary>Removes a record from the table. Only the writer's thread may call it.</summary>
     public void Forget(RecordKey key)
     {
         if (Find(key) != 0)
@@ -110,17 +119,18 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>The address of a record; 0: there is none.</summary>
+    /// <summary>Returns the address of a record, or 0 if the table has none.</summary>
     /// <remarks>
-    /// The record may move meanwhile, and one that is just being set may show another's address. So a reader that finds
-    /// no intact record there asks again.
+    /// The record may move meanwhile, and a record that is just being set may show another record's address. So a
+    /// reader that finds no intact record at the address must look it up again.
     /// </remarks>
     public long Find(RecordKey key)
     {
         (long id, ushort sub) = Split(key);
         ulong hash = Hash(id, sub);
 
-        // The begin first: a record moves before the begin passes it, so an address below this one has no successor.
+        // Read Begin before the slot. A record moves before Begin passes it, so an address below this value cannot
+        // belong to a record that has a newer address.
         long least = Begin;
         Slot[] slots = Volatile.Read(ref parts[PartOf(hash)]);
         for (int at = First(hash, id, sub, slots); ; at = Next(at, slots))
@@ -138,7 +148,7 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>The writer: a record stands at an address, for the first time or instead of an older one.</summary>
+    /// <summary>Sets or replaces the address of a record. Only the writer's thread may call it.</summary>
     public void Set(RecordKey key, long address)
     {
         (long id, ushort sub) = Split(key);
@@ -172,7 +182,9 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>The slot that a record has; else the first free one on its way.</summary>
+    /// <summary>
+    /// Returns the slot that a record already has, or else the first free slot in its probe sequence.
+    /// </summary>
     private ref Slot SlotFor(Slot[] slots, ulong hash, long id, ushort sub)
     {
         int free = -1;
@@ -193,7 +205,10 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>Copies what is not free into an array that it fills to two fifths. Readers stay in the old one.</summary>
+    /// <summary>
+    /// Copies the occupied slots of a part into a new array, which they fill to two fifths. Readers that are in the old
+    /// array can finish there.
+    /// </summary>
     private void Rebuild(int part)
     {
         Span<int> counts = used.AsSpan(part * Group, Group);
@@ -218,8 +233,8 @@ internal sealed class RecordAddresses
     }
 
     /// <summary>
-    /// A key in 80 bits. Two keys give the same only if their revisions differ by a multiple of 2^48. Even then the
-    /// checksum would refuse the other one's record.
+    /// Packs a record's position into 80 bits. Two positions collide only if their revisions differ by a multiple of
+    /// 2^48. Even then, the checksum would reject the wrong record.
     /// </summary>
     private static (long Id, ushort Sub) Split(RecordKey key) =>
         (unchecked(key.Main + ((long)(key.Sub >> SubBits) << 48)), (ushort)key.Sub);
@@ -230,7 +245,10 @@ internal sealed class RecordAddresses
         return new(unchecked(slot.Id - ((long)high << 48)), (high << SubBits) | (ushort)slot.Word);
     }
 
-    /// <summary>The same for four single writes in a row, and for four changes of one transaction.</summary>
+    /// <summary>
+    /// Returns the hash that selects a group of slots. Four single writes in a row have the same hash, and so have four
+    /// changes of one transaction.
+    /// </summary>
     private static ulong Hash(long id, ushort sub) =>
         (sub == 0 ? (ulong)id / Group : ((ulong)id * 0xBF58476D1CE4E5B9) + ((uint)sub / Group)) * 0x9E3779B97F4A7C15;
 
@@ -249,7 +267,10 @@ internal sealed class RecordAddresses
     {
         public long Id;
 
-        /// <summary>The address, and below it the low bits of the sub revision. 0: never used.</summary>
+        /// <summary>
+        /// The record's address in the high bits, and the low 16 bits of its sub revision. It is 0 if the slot was
+        /// never used.
+        /// </summary>
         public long Word;
     }
 }

@@ -8,22 +8,24 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Checkpoints of a store, one at a time: FASTER's log-only fold-over up to where the applier stands, everything of it
-/// flushed, then our checkpoint file, which alone makes it count.
+/// Takes the checkpoints of a record store, one at a time. FASTER writes its log out up to the applier's position (a
+/// log-only fold-over checkpoint). Then the files are flushed, and our checkpoint file is written. The checkpoint
+/// counts only once that file exists.
 /// </summary>
 /// <remarks>
-/// Order (H4, H15): fence → pages written → files flushed → directory flushed → checkpoint file → older checkpoint
-/// files and files of records deleted that only they needed.
-/// FASTER's own commit is kept in memory (<see cref="FasterCommits"/>), and it deletes nothing
-/// (<see cref="RecordDevice.RemoveSegment"/>), so whatever fails here leaves the checkpoint before whole.
+/// <para>The steps must keep this order (decision 0010): fix the end address (the fence), write the pages, flush the
+/// record files, flush the directory, write the checkpoint file, and last delete older checkpoint files and the record
+/// files that only they needed.</para>
+/// <para>FASTER's own commit stays in memory (<see cref="FasterCommits"/>), and FASTER deletes nothing
+/// (<see cref="RecordDevice.RemoveSegment"/>). So a failure at any step leaves the previous checkpoint intact.</para>
 /// </remarks>
-/// <param name="store">Recovered, if it is to be.</param>
-/// <param name="device">Its log.</param>
-/// <param name="commits">What it commits to.</param>
-/// <param name="errors">The store's.</param>
-/// <param name="session">Its own, with which it drives FASTER.</param>
-/// <param name="target">Where the checkpoint files go.</param>
-/// <param name="fenceMilliseconds">How long FASTER may take to begin one.</param>
+/// <param name="store">The FASTER store. If it needs a recovery, that must be finished.</param>
+/// <param name="device">The files of the store's log.</param>
+/// <param name="commits">The checkpoint manager to which FASTER commits.</param>
+/// <param name="errors">Receives the failures that end the store.</param>
+/// <param name="session">A session for this class alone, with which it drives FASTER through its phases.</param>
+/// <param name="target">Writes the checkpoint files.</param>
+/// <param name="fenceMilliseconds">How long FASTER may take to start a checkpoint.</param>
 internal sealed class RecordCheckpoints(
     FasterKV<StoredKey, SpanByte> store,
     RecordDevice device,
@@ -34,7 +36,7 @@ internal sealed class RecordCheckpoints(
     int fenceMilliseconds
 )
 {
-    // The fence looks without a pause. A longer gap is one in which the whole process stood.
+    // In milliseconds. The fence polls without a pause, so a longer gap means that the whole process was paused.
     private const int MostBetweenLooks = 100;
 
     private readonly RecordThreads thread = new("loom-records-checkpoint", 1, errors);
@@ -42,20 +44,26 @@ internal sealed class RecordCheckpoints(
     private StrongBox<LogExtent> durable = new();
     private volatile bool closed;
 
-    /// <summary>From the applier's <see cref="Begin"/> until it has succeeded or failed.</summary>
+    /// <summary>
+    /// True from the applier's call of <see cref="Begin"/> until that checkpoint has succeeded or failed.
+    /// </summary>
     public bool IsUnderWay => Volatile.Read(ref underWay) != 0;
 
-    /// <summary>The addresses of the newest checkpoint: everything below its end is on the disk for good.</summary>
+    /// <summary>The addresses of the newest checkpoint. Everything below its end is durable.</summary>
     public LogExtent Durable
     {
         get => Volatile.Read(ref durable).Value;
         set => Volatile.Write(ref durable, new(value));
     }
 
-    /// <summary>Called after each, from its thread; must only signal.</summary>
+    /// <summary>Is called on the checkpoint thread after each checkpoint. It must only signal.</summary>
     public Action? Ended { get; set; }
 
-    /// <summary>The applier's thread, between two entries. False: one is under way.</summary>
+    /// <summary>
+    /// Starts a checkpoint, and returns once its end address is fixed. The applier's thread calls it between two
+    /// entries.
+    /// </summary>
+    /// <returns>False if a checkpoint is already under way.</returns>
     public bool Begin(RecordSession writer, long begin, Func<StoredState> state, Action<Exception?> completed)
     {
         if (Interlocked.Exchange(ref underWay, 1) != 0)
@@ -74,7 +82,7 @@ internal sealed class RecordCheckpoints(
         return true;
     }
 
-    /// <summary>Waits until none is under way. False: it takes longer.</summary>
+    /// <summary>Waits until no checkpoint is under way. Returns false if one still is at the deadline.</summary>
     public bool Await(long untilTicks)
     {
         while (Volatile.Read(ref underWay) != 0)
@@ -90,7 +98,10 @@ internal sealed class RecordCheckpoints(
         return true;
     }
 
-    /// <summary>False: it hangs in the disk, and everything stays open that it may use.</summary>
+    /// <summary>
+    /// Stops the checkpoint thread. Returns false if the thread hangs in the disk, and then all that it may use stays
+    /// open.
+    /// </summary>
     public bool Close(long untilTicks)
     {
         closed = true;
@@ -108,8 +119,8 @@ internal sealed class RecordCheckpoints(
     }
 
     /// <summary>
-    /// H8: TryInitiate returns while appends still belong to the checkpoint. It ends for good when FASTER has taken the
-    /// address of its end; until then the applier appends nothing.
+    /// Blocks the applier until FASTER has fixed the checkpoint's end address. <c>TryInitiateHybridLogCheckpoint</c>
+    /// returns earlier, and records that were appended in between would become part of the checkpoint (decision 0010).
     /// </summary>
     private void Fence(RecordSession writer, long version)
     {
@@ -119,7 +130,7 @@ internal sealed class RecordCheckpoints(
         {
             writer.Refresh();
 
-            // Time in which the process was stopped does not count.
+            // Time in which the whole process was paused does not count.
             long now = Environment.TickCount64;
             waited += Math.Min(now - last, MostBetweenLooks);
             last = now;
@@ -139,7 +150,7 @@ internal sealed class RecordCheckpoints(
     {
         device.Files.Flush();
 
-        // Whatever a write reported to FASTER, only now it is known that all of them reached the disk.
+        // The device reports even a failed write to FASTER as done. Only this check shows that all writes succeeded.
         errors.ThrowIfAny();
         Durable = LogExtent.Of(device.FileName, target.Write(state(), log, device));
     }
@@ -154,15 +165,15 @@ internal sealed class RecordCheckpoints(
         }
         catch (NoSpaceException e)
         {
-            // Only the checkpoint file asks for space that was not taken before. The one before it is in force as it
-            // was, and so is the store.
+            // Only the checkpoint file needs space that was not reserved. The previous checkpoint is still valid, so
+            // the store does not fail.
             failure = new RaftException(
                 RaftErrorCode.NoSpace,
                 $"There is no space for a checkpoint: {e.Message}",
                 inner: e
             );
         }
-        // Whatever it was, there is no checkpoint, and the replica ends.
+        // Any other error leaves no checkpoint, and ends the replica.
         catch (Exception e)
         {
             failure = e;
@@ -175,8 +186,8 @@ internal sealed class RecordCheckpoints(
     }
 
     /// <summary>
-    /// Drives FASTER's phases: in an idle store no other session does. It has no limit of its own: the caller that
-    /// asked for the checkpoint knows how long a disk may take (N3).
+    /// Drives FASTER through its phases until the pages are written, because in an idle store no other session does. It
+    /// has no timeout of its own. The caller that asked for the checkpoint limits how long the disk may take (rule N3).
     /// </summary>
     private void AwaitPages(long version)
     {

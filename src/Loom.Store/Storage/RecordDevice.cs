@@ -5,17 +5,18 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// FASTER's log as files <c>hlog.log.0, .1, …</c>, written by a thread of its own (N3): FASTER's managed device
-/// completes on the thread pool, where callers that wait for a completion may have taken every thread. FASTER reads
-/// only when it recovers.
+/// The storage device for FASTER's log, which writes the files <c>hlog.log.0</c>, <c>hlog.log.1</c> and so on from a
+/// dedicated thread (rule N3). FASTER's own managed device completes on the thread pool, where callers that wait for a
+/// completion may have taken every thread. FASTER reads from the device only when it recovers.
 /// </summary>
 /// <remarks>
-/// A failed or short write is reported to <see cref="RecordErrors"/> and then, to FASTER, as done, so that the callers
-/// in there return.
-/// It is safe because from the report on the store neither serves nor accepts anything.
-/// Writes are not flushed one by one: a checkpoint flushes the files before it names them
-/// (<see cref="RecordFiles.Flush"/>), and what is written long before it goes file by file. FASTER deletes no file: what
-/// the checkpoint before needs stays until the next one is durable (H15, <see cref="RecordFiles.DeleteBelow"/>).
+/// <para>A failed or short write is reported to <see cref="RecordErrors"/>, and then reported to FASTER as done, so
+/// that the threads inside FASTER return. That is safe, because after the report the store neither serves nor accepts
+/// anything.</para>
+/// <para>Writes are not flushed one by one. A checkpoint flushes the files before it refers to them
+/// (<see cref="RecordFiles.Flush"/>), and files that were written long before it are flushed one at a time. FASTER
+/// deletes no file, because the files that the previous checkpoint needs must stay until the next one is durable
+/// (<see cref="RecordFiles.DeleteBelow"/>, decision 0010).</para>
 /// </remarks>
 internal sealed class RecordDevice : StorageDeviceBase
 {
@@ -42,16 +43,18 @@ internal sealed class RecordDevice : StorageDeviceBase
 
     public int SegmentBytes { get; }
 
-    /// <summary>The files that the log is in.</summary>
+    /// <summary>The files that hold the log.</summary>
     public RecordFiles Files { get; }
 
-    /// <summary>The disk space that the log has ahead of its end.</summary>
+    /// <summary>The disk space that is reserved beyond the end of the log.</summary>
     public RecordReserve Reserve { get; }
 
-    /// <summary>For tests: throws or returns in place of the disk.</summary>
+    /// <summary>
+    /// For tests: is called with the address and length of each write, and may throw to simulate a disk error.
+    /// </summary>
     internal Action<long, int>? BeforeWrite { get; set; }
 
-    /// <summary>Is told the address and the place in memory of each page that FASTER reads.</summary>
+    /// <summary>Is called with the log address and the memory address of each page that FASTER reads.</summary>
     public Action<long, nint>? OnPageRead { get; set; }
 
     public override void WriteAsync(
@@ -72,7 +75,7 @@ internal sealed class RecordDevice : StorageDeviceBase
                     Files.FlushBehind(segmentId);
                 }
             }
-            // Whatever it was, the page is lost and the replica ends.
+            // After any error the page is lost, so the replica ends.
             catch (Exception e)
             {
                 errors.Report(
@@ -87,8 +90,9 @@ internal sealed class RecordDevice : StorageDeviceBase
         });
 
     /// <summary>
-    /// FASTER's recovery gets empty pages, because it would believe each length in a damaged one. It needs no record:
-    /// <see cref="RecordAddresses"/> finds them. The store fills the pages afterwards.
+    /// Returns zeros in place of the page that FASTER's recovery asks for, because FASTER would trust each length in a
+    /// damaged page. FASTER needs no record, since <see cref="RecordAddresses"/> finds them. The store fills the pages
+    /// afterwards.
     /// </summary>
     public override unsafe void ReadAsync(
         int segmentId,
@@ -119,8 +123,9 @@ internal sealed class RecordDevice : StorageDeviceBase
             }
             catch (IOException e) when (Posix.IsOutOfSpace(e.HResult) && !stopping)
             {
-                // Nothing is lost: the page is in memory until it is written. It comes to this only for what was not
-                // reserved (a delete of millions, a file system that cannot).
+                // Wait for space. Nothing is lost, because the page stays in memory until it is written. This happens
+                // only if the space was not reserved: for a delete of millions of keys, or on a file system that cannot
+                // reserve.
                 Thread.Sleep(SpaceRetryMilliseconds);
             }
         }
@@ -129,7 +134,7 @@ internal sealed class RecordDevice : StorageDeviceBase
     /// <summary>Runs work on the writer's thread, so that no page is written meanwhile.</summary>
     public void Post(Action work) => writer.Post(work);
 
-    /// <summary>Deletes nothing: the checkpoint before may need the file (H15).</summary>
+    /// <summary>Deletes nothing, because the previous checkpoint may still need the file.</summary>
     public override void RemoveSegment(int segment) { }
 
     public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result)
@@ -142,7 +147,10 @@ internal sealed class RecordDevice : StorageDeviceBase
 
     public override void Dispose() => Stop(Environment.TickCount64);
 
-    /// <summary>Finishes the writes that were asked for, and takes no more. False: one hangs in the disk.</summary>
+    /// <summary>
+    /// Finishes the queued writes, and accepts no more. Returns false if a write still hangs in the disk at the
+    /// deadline.
+    /// </summary>
     public bool StopWriting(long untilTicks)
     {
         closing = true;
@@ -150,8 +158,8 @@ internal sealed class RecordDevice : StorageDeviceBase
     }
 
     /// <summary>
-    /// Finishes what was asked for and closes the files. False: a thread hangs in the disk, and everything stays open
-    /// that it may use.
+    /// Finishes the queued work, and closes the files. Returns false if the thread hangs in the disk, and then all that
+    /// it may use stays open.
     /// </summary>
     public bool Stop(long untilTicks)
     {

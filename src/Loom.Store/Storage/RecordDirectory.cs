@@ -7,14 +7,18 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The directory <c>records</c> of a member: <c>checkpoint-INDEX</c>, the newest two, and
-/// <c>g-GENERATION/hlog.log.N</c>, the record files that they name. What no checkpoint names is of a life that left
-/// none, and is deleted at open. Beside them, while a snapshot is installed, the next generation, and
-/// <c>installed-INDEX</c> once it is whole (S3).
+/// Manages a member's directory <c>records</c>: it opens the newest usable checkpoint at a start, and switches to a new
+/// generation of files when a snapshot is installed.
 /// </summary>
+/// <remarks>
+/// The directory holds the newest two checkpoints (<c>checkpoint-INDEX</c>) and the record files that they refer to
+/// (<c>g-GENERATION/hlog.log.N</c>). Files to which no checkpoint refers come from a run that left none, and are
+/// discarded at the start. While a snapshot is installed, the directory also has the next generation, and
+/// <c>installed-INDEX</c> once that generation is complete (rule S3).
+/// </remarks>
 internal sealed class RecordDirectory : IRecordDirectory
 {
-    // A checkpoint of the state that is replaced: its replica waits for it as long as for any (N3).
+    // How long a switch waits for a running checkpoint of the old state. It is the limit for any checkpoint (rule N3).
     private const int CheckpointMilliseconds = 60_000;
 
     private readonly string path;
@@ -41,7 +45,7 @@ internal sealed class RecordDirectory : IRecordDirectory
     /// <summary>The checkpoint files.</summary>
     internal CheckpointFiles Files { get; }
 
-    /// <summary>The record files.</summary>
+    /// <summary>The generations of record files.</summary>
     internal RecordGenerations Generations { get; }
 
     public long ErasedRevision
@@ -94,11 +98,12 @@ internal sealed class RecordDirectory : IRecordDirectory
         List<KeptCheckpoint> whole = search.Run();
         List<Exception> damage = search.Damage;
 
-        // What the log can bring again needs no other member. So the first choice has no damage in those records.
+        // Prefer a checkpoint without damage in the records that the Raft log can replay, because a replay needs no
+        // other member.
         OpenedRecords? opened = TryOpen(whole, rebuild, damage);
         if (opened is null && origin.LogBase > 0 && whole.Count > 1)
         {
-            // The one before cannot be used. Alone, the newest may have damaged records.
+            // The previous checkpoint cannot be used. So accept the newest even if it has damaged records.
             opened = TryOpen(whole[..1], rebuild, damage);
         }
 
@@ -130,7 +135,7 @@ internal sealed class RecordDirectory : IRecordDirectory
 
     public IRecordInstallation BeginInstall()
     {
-        // An installation that was complete but not put in force goes: no caller waits for it any more.
+        // Delete an earlier installation that was complete but never adopted, because no caller waits for it any more.
         Files.DeleteAll(static _ => false);
         Generations.Delete(one => one != generation);
         long next = Generations.Last + 1;
@@ -150,7 +155,8 @@ internal sealed class RecordDirectory : IRecordDirectory
     public void Condemn() => Files.Condemn();
 
     /// <summary>
-    /// Puts an installed state in the place of every checkpoint so far. Durable on return. The applier's thread.
+    /// Makes an installed snapshot the member's state, and deletes all earlier checkpoints. It returns when that is
+    /// durable. The applier's thread calls it.
     /// </summary>
     internal void Replace(long installed, FasterRecordStore records, CheckpointTarget target)
     {
@@ -169,7 +175,10 @@ internal sealed class RecordDirectory : IRecordDirectory
         generation = installed;
     }
 
-    /// <summary>The state that was replaced is closed: its records go, and what was given up before.</summary>
+    /// <summary>
+    /// Deletes the record files of the state that was replaced, and any records that were given up earlier. That state
+    /// must be closed.
+    /// </summary>
     internal void DeleteReplaced()
     {
         Generations.Delete(other => other != generation);
@@ -248,19 +257,19 @@ internal sealed class RecordDirectory : IRecordDirectory
     }
 
     /// <summary>
-    /// Deletes what is neither of the two. Before anything is appended: a newer checkpoint that could not be used names
-    /// bytes that will be overwritten.
+    /// Deletes all but the opened checkpoint and the previous one. This must happen before anything is appended,
+    /// because a newer checkpoint that could not be used refers to bytes that will be overwritten.
     /// </summary>
     private void Keep(KeptCheckpoint opened, KeptCheckpoint? before)
     {
         Files.DeleteAll(name => name != opened.Name && name != before?.Name);
 
-        // The one before is of the same generation: an installed state is the only checkpoint when it comes into force.
+        // The previous checkpoint has the same generation, because adopting a snapshot deletes all other checkpoints.
         Generations.Delete(other => other != opened.File.Generation);
         givenUp.Delete();
     }
 
-    // Of damaged files the space is given up: it may be the disk's blocks that are damaged.
+    // The space of damaged files is not kept, because the disk's blocks may be what is damaged.
     private OpenedRecords OpenEmpty(bool keepsSpace)
     {
         long last = Generations.Last;
@@ -270,7 +279,8 @@ internal sealed class RecordDirectory : IRecordDirectory
         Generations.Delete(one => one != last || !keepsSpace);
         if (last > 0 && keepsSpace)
         {
-            // Nothing names it any more. Its space is kept for what is applied again (S6).
+            // No checkpoint refers to these files any more. Keep their space for the entries that are replayed
+            // (rule S6).
             Directory.Move(Generations.PathOf(last), Generations.PathOf(generation));
         }
 

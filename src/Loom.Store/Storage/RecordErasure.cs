@@ -1,15 +1,16 @@
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Knows how far <see cref="RecordReclaim"/> must go, so that no record file holds a compacted value any more (S11).
+/// Tracks how far <see cref="RecordReclaim"/> must go until no record file holds a compacted value any more (rule S11).
 /// </summary>
 /// <remarks>
-/// Files are only deleted whole, and from the front. So an erase first fills the newest file up, and then has one pass
-/// move all that is still needed into later files. That pass keeps the tombstones, which hold the names of deleted keys.
-/// If it has met any, a second pass drops them.
+/// Files are only deleted whole, and oldest first. So an erase first fills the newest file up, and then lets one pass
+/// move all records that are still needed into later files. That pass keeps the tombstones, which hold the names of
+/// deleted keys. If it has met any, a second pass drops them.
 /// </remarks>
 /// <param name="segmentBytes">The size of a record file.</param>
-/// <param name="foundEnd">The end of the files that the start has found. A crash may have left old records up to there.</param>
+/// <param name="foundEnd">The end address of the files that existed at the start. A crash may have left old records up
+/// to there.</param>
 internal sealed class RecordErasure(long segmentBytes, long foundEnd)
 {
     private readonly Lock gate = new();
@@ -30,8 +31,8 @@ internal sealed class RecordErasure(long segmentBytes, long foundEnd)
     }
 
     /// <summary>Asks for an erase, and returns whether it is done.</summary>
-    /// <param name="revision">What a compaction at this revision has dropped must go.</param>
-    /// <param name="firstAddress">Where the oldest file that still exists begins.</param>
+    /// <param name="revision">The revision of the compaction whose dropped records must be erased.</param>
+    /// <param name="firstAddress">The first address of the oldest file that still exists.</param>
     public bool Request(long revision, long firstAddress)
     {
         lock (gate)
@@ -41,10 +42,15 @@ internal sealed class RecordErasure(long segmentBytes, long foundEnd)
         }
     }
 
-    /// <summary>Returns where a pass must end that begins when the log ends at this address.</summary>
+    /// <summary>
+    /// Returns the address at which an erase pass must end, if it starts while the log ends at <paramref name="tail"/>.
+    /// </summary>
     public long EndOfPass(long tail) => Math.Max(foundEnd, ((tail / segmentBytes) + 1) * segmentBytes);
 
-    /// <summary>A pass has left nothing of this revision behind. All files below its end go with the next checkpoints.</summary>
+    /// <summary>
+    /// Notes that a pass has left nothing that was compacted at this revision. The next checkpoints delete all files
+    /// below <paramref name="end"/>.
+    /// </summary>
     public void Passed(long revision, long end)
     {
         lock (gate)

@@ -3,9 +3,9 @@ using Loom.Store.Model;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The first failure of a device or of FASTER ends the replica: FASTER only logs such errors, never repeats a failed
-/// page, and would serve what is not there.
-/// From the first report on every call of the store throws it.
+/// Remembers the first failure of the disk or of FASTER, after which every call of the record store throws and the
+/// replica ends. FASTER itself only logs such errors and never retries a failed page, so it would serve data that is
+/// not on the disk.
 /// </summary>
 internal sealed class RecordErrors(Action<Exception>? onError)
 {
@@ -22,10 +22,13 @@ internal sealed class RecordErrors(Action<Exception>? onError)
         }
     }
 
-    /// <summary>The store closes. What fails from here on fails because of that, and raises no alarm.</summary>
+    /// <summary>
+    /// Notes that the store is closing. Later failures are caused by that, so they are not passed to the error
+    /// callback.
+    /// </summary>
     public void Close() => closed = true;
 
-    /// <summary>For a read: it throws also when the store is closed.</summary>
+    /// <summary>Throws if the store has failed or is closed. Reads call it.</summary>
     public void ThrowIfEnded()
     {
         if (closed)

@@ -4,20 +4,24 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Writes record files and checkpoints again that another program has deleted (L12). A deleted file keeps its content
-/// while this process has it open, so the member goes on without an error, and only its next start would find the loss.
+/// Rewrites record files and checkpoints that another program has deleted (rule L12). A deleted file keeps its content
+/// while this process has it open. So without this check the member would continue without an error, and only its next
+/// start would find the loss.
 /// </summary>
-/// <param name="device">Has the files, and the only thread that writes to them.</param>
-/// <param name="target">Has the checkpoints.</param>
-/// <param name="log">Is told of each deleted file.</param>
-/// <param name="wantCheckpoint">Asks for a checkpoint.</param>
+/// <param name="device">Owns the record files, and the only thread that writes to them.</param>
+/// <param name="target">Knows whether the file of the newest checkpoint still exists.</param>
+/// <param name="log">Gets an error for each deleted record file.</param>
+/// <param name="wantCheckpoint">Asks for a new checkpoint.</param>
 internal sealed class RecordFileCheck(RecordDevice device, CheckpointTarget target, ILogger? log, Action wantCheckpoint)
 {
     private const long IntervalMilliseconds = 900;
 
     private long dueAt;
 
-    /// <summary>Returns at once. It does nothing while a check runs, or if one has just run.</summary>
+    /// <summary>
+    /// Queues a check on the writer's thread, and returns at once. It does nothing while a check runs, or if one has
+    /// just run.
+    /// </summary>
     public void Begin()
     {
         if (Environment.TickCount64 < Volatile.Read(ref dueAt))

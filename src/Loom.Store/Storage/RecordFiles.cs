@@ -5,16 +5,16 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The files <c>hlog.log.0, .1, …</c> of a log, of one size each: opens them, knows which of them are not flushed, and
-/// deletes them from the front. Any thread.
+/// Manages the equally sized files <c>hlog.log.0</c>, <c>hlog.log.1</c> and so on of a record log. It opens them,
+/// tracks which need a flush, and deletes the oldest. Any thread may call it.
 /// </summary>
-/// <param name="path">Without the number.</param>
-/// <param name="segmentBytes">Of each file.</param>
-/// <param name="errors">The store's.</param>
+/// <param name="path">The path of the files, without the number.</param>
+/// <param name="segmentBytes">The size of each file.</param>
+/// <param name="errors">Receives the failures that end the store.</param>
 internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors errors)
 {
-    // Beyond so many files that are not flushed the writer flushes the oldest. Only an installation gets there: a
-    // gigabyte that is flushed at its end holds up every log on the same disk.
+    // With more unflushed files than this, the writer flushes the oldest. Only the installation of a snapshot gets that
+    // far. If it flushed a gigabyte at its end, that would stall every log on the same disk.
     private const int MostUnflushed = 3;
 
     private readonly Lock gate = new();
@@ -25,13 +25,15 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     private bool closed;
     private long firstAddress = SegmentsOf(path).Select(segment => segment * (long)segmentBytes).FirstOrDefault();
 
-    /// <summary>Where the first file begins that is still there.</summary>
+    /// <summary>The first address of the oldest file that still exists.</summary>
     public long FirstAddress => Volatile.Read(ref firstAddress);
 
-    /// <summary>For tests: throws or blocks in place of the disk.</summary>
+    /// <summary>For tests: is called before each flush, and may throw or block to simulate a bad disk.</summary>
     internal Action? BeforeFlush { get; set; }
 
-    /// <summary>Numbers of the files <c>PATH.0, PATH.1, …</c> that are there, ascending.</summary>
+    /// <summary>
+    /// Returns the numbers of the existing files <c>PATH.0</c>, <c>PATH.1</c> and so on, in ascending order.
+    /// </summary>
     public static List<int> SegmentsOf(string path) =>
         [
             .. Directory
@@ -50,7 +52,7 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
                 .Order(),
         ];
 
-    /// <summary>The file with a number; makes it if it is not there.</summary>
+    /// <summary>Returns the handle of the file with this number, and creates the file if it does not exist.</summary>
     public SafeFileHandle Open(int segment)
     {
         lock (gate)
@@ -71,7 +73,10 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
         }
     }
 
-    /// <summary>The file with a number, for a read. Null: it is not there, or all are closed.</summary>
+    /// <summary>
+    /// Returns the handle of the file with this number for a read, or null if the file does not exist or the files are
+    /// closed.
+    /// </summary>
     public SafeFileHandle? Find(int segment)
     {
         lock (gate)
@@ -82,12 +87,12 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
         }
     }
 
-    /// <summary>The file and the place of an address, for a message.</summary>
+    /// <summary>Returns the file and the offset of an address, as text for a message.</summary>
     public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
 
     /// <summary>
-    /// A write to a file has ended. Only then: a flush that began before would take the file for flushed, and what was
-    /// written would never be.
+    /// Marks a file as needing a flush. Call it only after the write has finished. Otherwise a flush that starts in
+    /// between would clear the mark, and the written bytes would never be flushed.
     /// </summary>
     public void Written(int segment)
     {
@@ -98,9 +103,10 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     }
 
     /// <summary>
-    /// Makes everything durable that was written so far, and the files' names. Not for the device's own threads.
+    /// Flushes all that was written so far, and the directory if files were created. The device's own threads must not
+    /// call it.
     /// </summary>
-    /// <exception cref="IOException">The first failure ends the store (L1).</exception>
+    /// <exception cref="IOException">A flush has failed, which ends the store (rule L1).</exception>
     public void Flush()
     {
         KeyValuePair<int, SafeFileHandle>[] written;
@@ -129,12 +135,13 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     }
 
     /// <summary>
-    /// The writer's thread, after a write to <paramref name="current"/>: flushes the oldest file when too many are not
-    /// flushed.
+    /// Flushes the oldest file if too many are unflushed. The writer's thread calls it after a write to the file
+    /// <paramref name="current"/>.
     /// </summary>
     /// <remarks>
     /// No other thread writes to the file meanwhile, but one may delete it. The kernel reports an error of a file only
-    /// once. So a checkpoint that flushes the same file at that time must find the error reported.
+    /// once. So this method reports the error while it holds the flush lock, and a checkpoint that flushes the same
+    /// file at that time cannot miss it.
     /// </remarks>
     public void FlushBehind(int current)
     {
@@ -199,10 +206,10 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     }
 
     /// <summary>
-    /// The writer's thread: copies each file that was deleted from its open handle to its name, durably. It also opens all
-    /// files that are not open yet, so that it can do the same for them.
+    /// Durably recreates each file that another program has deleted, by copying from its open handle. It also opens all
+    /// files that are not open yet, so that it can do the same for them later. The writer's thread calls it.
     /// </summary>
-    /// <param name="restored">Is told the path of each such file.</param>
+    /// <param name="restored">Is called with the path of each recreated file.</param>
     public void RestoreDeleted(Action<string> restored)
     {
         KeyValuePair<int, SafeFileHandle>[] open;
@@ -226,7 +233,9 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
         }
     }
 
-    /// <summary>Returns false if the store itself has deleted the file.</summary>
+    /// <summary>
+    /// Recreates one deleted file from its handle. Returns false if the store itself has deleted the file.
+    /// </summary>
     private bool TryRestore(int segment, SafeFileHandle deleted)
     {
         string temporary = $"{path}-restored";
@@ -276,7 +285,7 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
         }
     }
 
-    /// <summary>Closes all. No thread uses them any more.</summary>
+    /// <summary>Closes all files. No thread may still be using them.</summary>
     public void Close()
     {
         lock (gate)

@@ -12,13 +12,19 @@ using FASTER.core;
 
 namespace Loom.Store.Storage;
 
-/// <summary>What FASTER calls while it appends. Never throws: a session goes on only when its callback returns.</summary>
-/// <param name="memory">Learns where FASTER's pages are.</param>
+/// <summary>
+/// The callbacks through which FASTER appends a record. They never throw, because a session continues only when its
+/// callback returns.
+/// </summary>
+/// <param name="memory">Is told where FASTER's pages lie in memory.</param>
 internal sealed class RecordFunctions(MemoryPages memory) : FunctionsBase<StoredKey, SpanByte, uint, long, int>
 {
-    /// <summary>Writes the checksum and the record, and tells the record's address.</summary>
+    /// <summary>
+    /// Copies the checksum and the record into the log, and returns the record's address in <paramref name="address"/>.
+    /// </summary>
     /// <remarks>
-    /// The source names the length that FASTER is to take: four bytes more than the record, which it begins with.
+    /// The source starts with the record, but its length is four bytes more, so that FASTER also allocates space for
+    /// the checksum.
     /// </remarks>
     public override unsafe bool SingleWriter(
         ref StoredKey key,
@@ -45,7 +51,7 @@ internal sealed class RecordFunctions(MemoryPages memory) : FunctionsBase<Stored
         return true;
     }
 
-    /// <summary>Nothing changes in place: a record that is appended again gets a new address.</summary>
+    /// <summary>Refuses every update in place, so a record that is appended again gets a new address.</summary>
     public override bool ConcurrentWriter(
         ref StoredKey key,
         ref uint checksum,

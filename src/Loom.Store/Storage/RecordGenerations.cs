@@ -3,18 +3,18 @@ using System.Globalization;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The directories <c>g-GENERATION</c> below the records directory. Each has the record files of one state, from its
-/// opening or installation on.
+/// Lists and deletes the directories <c>g-GENERATION</c> in the records directory. Each generation holds the record
+/// files of one state, which started empty or from an installed snapshot.
 /// </summary>
-/// <param name="records">The records directory.</param>
+/// <param name="records">The path of the records directory.</param>
 internal sealed class RecordGenerations(string records)
 {
     private const string Prefix = "g-";
 
-    /// <summary>The greatest number that there is; 0: there is none.</summary>
+    /// <summary>The highest number of an existing generation, or 0 if there is none.</summary>
     public long Last => All().DefaultIfEmpty(0).Max();
 
-    /// <summary>Where a generation of records is.</summary>
+    /// <summary>Returns the path of a generation's directory.</summary>
     public static string PathOf(string records, long number) =>
         Path.Combine(records, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number}"));
 

@@ -4,11 +4,13 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
 
-/// <summary>A generation of records beside the one in force, for a state that is installed (S3).</summary>
-/// <param name="directory">Where it is, and where it comes into force.</param>
-/// <param name="generation">Its number.</param>
-/// <param name="records">Its store, empty.</param>
-/// <param name="target">Where the store's checkpoints go.</param>
+/// <summary>
+/// A new generation of records into which a snapshot is installed, while the current generation stays in use (rule S3).
+/// </summary>
+/// <param name="directory">The records directory, which will switch to the new generation.</param>
+/// <param name="generation">The number of the new generation.</param>
+/// <param name="records">The empty store of the new generation.</param>
+/// <param name="target">Writes the checkpoints of that store.</param>
 internal sealed class RecordInstallation(
     RecordDirectory directory,
     long generation,

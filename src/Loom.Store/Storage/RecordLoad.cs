@@ -2,10 +2,12 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
 
-/// <summary>
-/// Finds the records of a checkpoint: from their hints, and from the records themselves where hints are missing. Damage
-/// does not end it. The sums of the checkpoint decide whether all that counts was found (S5). It changes nothing.
-/// </summary>
+/// <summary>Finds all records of a checkpoint and their addresses, without changing any file.</summary>
+/// <remarks>
+/// It reads the hint files, and the records themselves where hints are missing. It continues past damage, because the
+/// sums in the checkpoint decide at the end whether every needed record was found (rule S5). If they do not match, it
+/// tries once more without the hints.
+/// </remarks>
 internal sealed class RecordLoad
 {
     private readonly HintFiles hints;
@@ -13,12 +15,13 @@ internal sealed class RecordLoad
     private string? firstDamage;
     private bool hasUsedHints;
 
-    /// <param name="directory">Of the checkpoint's generation.</param>
-    /// <param name="checkpoint">What is opened.</param>
-    /// <param name="name">Its file.</param>
-    /// <param name="rebuild">Makes what sees every record. It may be called twice.</param>
-    /// <param name="addMissing">Shows the rebuild further records, after those that were found.</param>
-    /// <exception cref="LoomException">Corruption: the files are not what the checkpoint was taken of.</exception>
+    /// <summary>Loads the records of a checkpoint.</summary>
+    /// <param name="directory">The directory of the checkpoint's generation.</param>
+    /// <param name="checkpoint">The checkpoint to load.</param>
+    /// <param name="name">The path of the checkpoint file, for error messages.</param>
+    /// <param name="rebuild">Creates the object that receives every record. It may be called twice.</param>
+    /// <param name="addMissing">Adds further records to the rebuild, after those that were found here.</param>
+    /// <exception cref="LoomException">Corruption: the record files do not match the checkpoint.</exception>
     public RecordLoad(
         string directory,
         CheckpointFile checkpoint,
@@ -48,12 +51,12 @@ internal sealed class RecordLoad
 
     public RecordLogScan Scan { get; }
 
-    /// <summary>The records fit the checkpoint, and the hints do not.</summary>
+    /// <summary>True if the records match the checkpoint, but the hints do not.</summary>
     public bool HasWrongHints { get; }
 
-    /// <summary>The records from an address on that are not intact.</summary>
-    /// <param name="from">The begin of the checkpoint, or of a page.</param>
-    /// <param name="stubs">Gets those that are stored as stubs.</param>
+    /// <summary>Verifies the records from an address on, and returns those that are damaged.</summary>
+    /// <param name="from">The first address of the checkpoint, or the start of a page.</param>
+    /// <param name="stubs">Receives the records that are stored as stubs, without their values.</param>
     public List<RecordKey> FindDamaged(long from, List<RecordKey> stubs)
     {
         List<RecordKey> damaged = [];
@@ -66,7 +69,7 @@ internal sealed class RecordLoad
         return damaged;
     }
 
-    /// <summary>The stubs of those records that have hints.</summary>
+    /// <summary>Returns a stub (all but the value) for each of these records that has a hint.</summary>
     public Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records) =>
         hints.Describe(records, Addresses);
 

@@ -3,32 +3,37 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Storage;
 
-/// <summary>An intact record, head, piece or stub. Its bytes are valid until the scan reads the next page.</summary>
+/// <summary>
+/// Receives an intact item of the log: a whole record, the head or a piece of a large one, or a stub. Its bytes are
+/// valid only until the scan reads the next page.
+/// </summary>
 internal delegate void StoredVisitor(long address, RecordKey at, ReadOnlyMemory<byte> stored);
 
 /// <summary>
-/// Reads record files, and shows each intact record (<see cref="LoggedRecord"/>). It goes on behind damage, so one bad
-/// record hides no other. One thread.
+/// Scans record files page by page, and passes each intact record to a visitor (see <see cref="LoggedRecord"/>). It
+/// continues after damage, so one bad record hides no other. It is not thread-safe.
 /// </summary>
-/// <param name="path">Of the files, without the number.</param>
-/// <param name="pageBytes">Of a page.</param>
-/// <param name="segmentBytes">Of a file.</param>
+/// <param name="path">The path of the files, without the number.</param>
+/// <param name="pageBytes">The size of a page.</param>
+/// <param name="segmentBytes">The size of a file.</param>
 internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes)
 {
     private const int BlockBytes = 4096;
 
     private byte[] buffer = [];
 
-    /// <summary>The file and the place of an address, for a message.</summary>
+    /// <summary>Returns the file and the offset of an address, as text for a message.</summary>
     public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
 
     public long EndOfPage(long address) => ((address / pageBytes) + 1) * pageBytes;
 
-    /// <summary>Shows the records between two addresses, at each of which a record or a page begins.</summary>
+    /// <summary>
+    /// Scans the records between two addresses. Each address must be the start of a record or of a page.
+    /// </summary>
     /// <param name="from">The first address.</param>
-    /// <param name="until">The address behind the last record.</param>
-    /// <param name="visit">Sees the intact records, in order.</param>
-    /// <param name="damaged">Sees where each run of other bytes begins and ends.</param>
+    /// <param name="until">The address after the last record.</param>
+    /// <param name="visit">Is called for each intact record, in order.</param>
+    /// <param name="damaged">Is called with the start and the end of each run of damaged bytes.</param>
     public void Run(long from, long until, StoredVisitor visit, Action<long, long> damaged)
     {
         for (long end; from < until; from = end)
@@ -42,12 +47,13 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     }
 
     /// <summary>
-    /// Finds the records that should stand in a page, or in a part of it, and are not intact there. Other damage does no
-    /// harm: it is of records that were stored anew since.
+    /// Returns the records that <paramref name="addresses"/> places in a page, or in a part of one, and that are not
+    /// intact there. Other damage in the page is harmless, because it hits old copies of records that were appended
+    /// again.
     /// </summary>
     public List<RecordKey> FindDamaged(long from, long until, RecordAddresses addresses, StoredVisitor? visit = null)
     {
-        // Before the scan: the count only falls, so a record that moves meanwhile cannot hide a missing one.
+        // Read the count before the scan. It only falls, so a record that moves meanwhile cannot hide a missing one.
         int expected = addresses.CountInPage(from);
         List<long> intact = [];
         bool isDamaged = false;
@@ -66,13 +72,16 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
             (_, _) => isDamaged = true
         );
 
-        // Zeros at the end of a page look like its empty rest. Only the count knows of the records that stood there.
+        // Records that were zeroed at the end of a page look like its unused rest. Only the count reveals them.
         return (until % pageBytes == 0 ? intact.Count < expected : isDamaged)
             ? addresses.FindAll(address => address >= from && address < until && intact.BinarySearch(address) < 0)
             : [];
     }
 
-    /// <summary>Reads within one file. What the disk cannot read, or the file lacks, comes as zeros.</summary>
+    /// <summary>
+    /// Reads bytes that lie within one file. Blocks that the disk cannot read, or that the file lacks, are returned as
+    /// zeros.
+    /// </summary>
     public void Read(long address, Span<byte> target)
     {
         if (TryRead(address, target))
@@ -120,7 +129,10 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
         }
     }
 
-    /// <summary>Up to the next intact record. A length that leads to one is believed: a value may look like records.</summary>
+    /// <summary>
+    /// Returns the number of bytes up to the next intact record. It trusts the damaged record's length if that leads to
+    /// an intact record, because a search could mistake bytes of a value for a record.
+    /// </summary>
     private static int DamagedBytes(ReadOnlySpan<byte> rest)
     {
         int next = LoggedRecord.Length(LoggedRecord.RecordBytes(rest));

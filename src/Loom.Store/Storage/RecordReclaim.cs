@@ -6,45 +6,49 @@ using Loom.Store.Repair;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Gives space back: goes through the oldest page of the log, lets the applier append again what is still needed of it,
-/// and moves the begin of the log behind it.
-/// The files below go with the second checkpoint after that (H15).
+/// Reclaims the disk space of compacted records while the store runs. Each step reads the oldest page of the record
+/// log, appends the records that are still needed again, and moves the log's first address past that page. The second
+/// checkpoint after that deletes the files below this address (decision 0010).
 /// </summary>
 /// <remarks>
-/// What is safe, and why:
+/// <para>A pass is a series of such steps, up to the address at which the log ended when the pass started.</para>
+/// <para>Invariants:</para>
 /// <list type="bullet">
-/// <item>Only pages below the newest checkpoint are touched. All of them is on the disk, so that whatever FASTER notes
-/// in memory about a record that was appended again never reaches it.</item>
-/// <item>The begin moves between two batches and while no checkpoint is under way: a checkpoint that takes the new
-/// begin has everything that was appended before it.</item>
-/// <item>A tombstone is given up only when nothing older of any key is left that it could have deleted. Else this: put
-/// 5 is copied behind the tombstone 9; both are compacted; the tombstone goes, the put is still there when the member
-/// restarts, and the key has come back. So they stay until a pass over the whole log, begun after they were compacted,
-/// has ended.</item>
-/// <item>A page goes only when none of its records is damaged any more: each is repaired, dropped, or a stub (S9).</item>
-/// <item>FASTER's own compaction is not used: it would append beside the applier, and it zeroes a record that lies
-/// across the end of a step (H1).</item>
+/// <item>Only pages below the end of the newest checkpoint are touched. They are completely on disk, so nothing that
+/// FASTER notes in memory about a record that was appended again ever reaches the files.</item>
+/// <item>The first address moves only between two batches, and while no checkpoint is under way. So a checkpoint that
+/// has the new first address also has every record that was moved before.</item>
+/// <item>A tombstone is dropped only when no older version is left that it could have deleted. Suppose that the put of
+/// revision 5 is moved behind its tombstone of revision 9, and then both are compacted. If the tombstone went first, a
+/// restart would find the put and bring the key back. So tombstones stay until a whole pass has ended that started
+/// after their compaction.</item>
+/// <item>A page is dropped only when each of its damaged records is repaired, dropped, or replaced by a stub
+/// (rule S9).</item>
+/// <item>FASTER's own compaction is not used. It would append concurrently with the applier, and it zeroes a record
+/// that lies across the end of a step.</item>
 /// </list>
 /// </remarks>
 internal sealed class RecordReclaim
 {
-    /// <summary>Garbage that is worth a pass, of all bytes.</summary>
+    /// <summary>The share of garbage in the log above which a pass starts.</summary>
     private const double Worth = 0.30;
 
-    /// <summary>Garbage that a pass leaves alone.</summary>
+    /// <summary>The share of garbage at which a running pass stops.</summary>
     private const double Enough = 0.15;
 
-    // One turn in the applier's place: some tens of microseconds.
+    // The limits for one turn under the applier's lock, which then takes some tens of microseconds.
     private const int TurnRecords = 64;
     private const int TurnBytes = 128 << 10;
 
-    // Appending again competes with the writes for the disk. Where garbage gains the upper hand it may take more.
+    // Moving records competes with writes for the disk. The higher rate applies above the garbage share Much, so that
+    // garbage cannot grow without bound.
     private const int CalmBytesPerSecond = 48 << 20;
     private const int BusyBytesPerSecond = 192 << 20;
     private const double Much = 0.55;
     private const double MaxPauseSeconds = 0.1;
 
-    // Beside writes, a step and its pause together last so many times the step. The processor is the writers' meanwhile.
+    // While there are writes, a step and its pause together last this many times as long as the step. That leaves the
+    // CPU to the writers.
     private const int StretchBesideWrites = 8;
     private const int FillerBytes = 255 << 10;
     private const int PollMilliseconds = 5;
@@ -68,7 +72,7 @@ internal sealed class RecordReclaim
     private long tombstonesBelow = -1;
     private bool keptTombstones;
 
-    // The revision that the present pass erases. It is 0 for a pass that only gives space back.
+    // The revision that the current pass erases, or 0 if the pass only reclaims space.
     private long passErases;
     private bool keptErasable;
     private int working;
@@ -101,14 +105,15 @@ internal sealed class RecordReclaim
         checkpoints.Ended += Consider;
     }
 
-    /// <summary>Appends a record again, in the applier's place.</summary>
+    /// <summary>Appends a record again. It is called only under the applier's lock.</summary>
     internal delegate void RecordAppender(RecordKey key, ReadOnlySpan<byte> record);
 
-    /// <summary>For tests: called with the address of each page before it is looked at.</summary>
+    /// <summary>For tests: is called with the address of each page before the page is read.</summary>
     internal Action<long>? BeforePage { get; set; }
 
-    /// <summary>A checkpoint would let files go: there are some below the begin of the log.</summary>
-    /// <remarks>An erase needs one also before its pass, which only reads pages that a checkpoint has flushed.</remarks>
+    /// <summary>Whether a checkpoint would allow deleting files, because some lie below the log's first
+    /// address.</summary>
+    /// <remarks>An erase also needs a checkpoint before its pass, which reads only flushed pages.</remarks>
     public bool WantsCheckpoint =>
         device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin
         || (IsErasing && checkpoints.Durable.End < Volatile.Read(ref passEnd));
@@ -121,14 +126,17 @@ internal sealed class RecordReclaim
         return isDone;
     }
 
-    /// <summary>Any thread, as often as it likes; returns at once.</summary>
+    /// <summary>
+    /// Starts reclaiming in the background if that is worthwhile or an erase is due, and returns at once. Any thread
+    /// may call it, at any rate.
+    /// </summary>
     public void Consider(IRecordOwner whose)
     {
         Volatile.Write(ref owner, whose);
         Consider();
     }
 
-    /// <summary>False: it hangs in the disk.</summary>
+    /// <summary>Stops the background thread. Returns false if it still hangs in the disk at the deadline.</summary>
     public bool Close(long untilTicks)
     {
         closed = true;
@@ -176,13 +184,13 @@ internal sealed class RecordReclaim
         }
         catch (LoomException) when (closed)
         {
-            // What it worked on is being closed.
+            // The store is closing, so the error is expected.
         }
 
         moving.Clear();
         Volatile.Write(ref working, 0);
 
-        // A checkpoint that ended just now found it at work.
+        // Check again, because a checkpoint that ended just now found this thread busy, and started nothing.
         Consider();
     }
 
@@ -193,7 +201,10 @@ internal sealed class RecordReclaim
 
     private bool IsErasing => Volatile.Read(ref passErases) != 0;
 
-    /// <summary>The index must have let go of the compacted records first. Otherwise the pass would keep them.</summary>
+    /// <summary>
+    /// Returns whether an erase pass should start. The index must have trimmed the compacted records first, or the pass
+    /// would keep them.
+    /// </summary>
     private bool IsEraseDue(IRecordOwner whose) =>
         !IsErasing && erasure.Due is > 0 and long revision && whose.TrimmedRevision >= revision;
 
@@ -205,7 +216,9 @@ internal sealed class RecordReclaim
         && Garbage(whose) > (IsPassing ? Enough : Worth)
         && (IsPassing || MayGain(whose));
 
-    /// <summary>It takes the place of a pass that is under way, and goes to the end of a file.</summary>
+    /// <summary>
+    /// Starts an erase pass, which replaces any pass that is under way and reaches to the end of a file.
+    /// </summary>
     private void BeginErasePass(IRecordOwner whose)
     {
         long revision = erasure.Due;
@@ -218,8 +231,9 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// FASTER cannot skip a part of its log, so it gets fillers. A filler is a piece of a large record of revision 1, which
-    /// never has a record. So a start and a pass treat it like any piece whose record was compacted.
+    /// Appends fillers until the log reaches beyond an address, because FASTER cannot skip a part of its log. A filler
+    /// is a piece of a large record of revision 1, which never has a real record. So a start and a pass treat it like
+    /// any piece whose record was compacted.
     /// </summary>
     private void FillUpTo(IRecordOwner whose, long end)
     {
@@ -243,8 +257,8 @@ internal sealed class RecordReclaim
 
     private void EndPass()
     {
-        // Nothing is left of what the compaction dropped that everything was trimmed to when the pass began; so its
-        // tombstones delete nothing any more.
+        // The pass has removed all versions that were trimmed when it started. So the tombstones below that revision
+        // have nothing left to delete, and the next pass may drop them.
         tombstonesBelow = passTrimmed;
         if (IsErasing && !keptErasable)
         {
@@ -256,8 +270,8 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// A pass gives back nothing when nothing was trimmed since the last one began, unless it left tombstones that may
-    /// go now.
+    /// Returns whether a new pass could free anything. It can if more was trimmed since the last pass started, or if
+    /// that pass kept tombstones that may be dropped now.
     /// </summary>
     private bool MayGain(IRecordOwner whose) => keptTombstones || whose.TrimmedRevision > passTrimmed;
 
@@ -272,7 +286,8 @@ internal sealed class RecordReclaim
         BeforePage?.Invoke(from);
         if (!IsPassing)
         {
-            // Trimmed first: all that it dropped lies below the end that is read after it.
+            // Read the trimmed revision first, so that all records which it dropped lie below the end that is read
+            // next.
             passTrimmed = whose.TrimmedRevision;
             keptTombstones = false;
             passEnd = store.Log.TailAddress;
@@ -294,7 +309,10 @@ internal sealed class RecordReclaim
         YieldToWrites(tail + moved, started, Math.Min(took.TotalSeconds * StretchBesideWrites, MaxPauseSeconds));
     }
 
-    /// <summary>Appends what is needed of a page again. Returns how many bytes that was.</summary>
+    /// <summary>
+    /// Appends the needed records of a page again, and waits for the repair of its damaged ones. Returns the number of
+    /// bytes moved.
+    /// </summary>
     private long MoveNeeded(IRecordOwner whose, long from, long until)
     {
         long moved = 0;
@@ -334,7 +352,7 @@ internal sealed class RecordReclaim
             }
         } while (damaged.Count > 0 && repair.Wait(1000));
 
-        // The store closes, and the page must stay.
+        // If damaged records remain, the store is closing, and the page must not be dropped.
         closed |= damaged.Count > 0;
     }
 
@@ -349,7 +367,7 @@ internal sealed class RecordReclaim
                     return;
                 }
 
-                // Not a stub whose record was repaired meanwhile.
+                // Skip a record that has moved meanwhile, such as a stub whose record was repaired.
                 foreach (Moving record in moving.Where(one => addresses.Find(one.Key) == one.Address))
                 {
                     append(record.Key, record.Stored.Span);
@@ -359,8 +377,8 @@ internal sealed class RecordReclaim
             });
             if (moving.Count > 0)
             {
-                // The disk is full (S6). This work makes space, so it may use the last of it. Where there is none, it
-                // waits here without the applier's lock, and delays no other thread.
+                // The disk is full (rule S6). This work frees space, so it may use the last of the reserve. If none is
+                // left, it waits here without the applier's lock, and so delays no other thread.
                 Thread.Sleep(SpaceRetryMilliseconds);
             }
         }
@@ -384,7 +402,10 @@ internal sealed class RecordReclaim
         return true;
     }
 
-    /// <summary>False: the store closes.</summary>
+    /// <summary>
+    /// Moves the log's first address forward as soon as no checkpoint is under way. Returns false if the store closes
+    /// first.
+    /// </summary>
     private bool MoveBegin(IRecordOwner whose, long until)
     {
         while (!closed)
@@ -419,8 +440,9 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// After a large compaction most is garbage, but nothing is urgent. So a step waits longer if there are writes. It
-    /// stops waiting when they have filled a quarter of a page: they must not outrun it.
+    /// Lengthens the pause after a step while there are writes, because after a large compaction there is much garbage
+    /// but no hurry. The pause ends when the writes have filled a quarter of a page, so that they cannot outrun the
+    /// reclaiming.
     /// </summary>
     private void YieldToWrites(long tailWithoutWrites, long started, double seconds)
     {

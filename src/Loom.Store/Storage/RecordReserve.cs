@@ -3,12 +3,12 @@ using Loom.Raft.Platform;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Takes disk space for record files before anything is written there (S6), so that no write of an accepted entry finds
-/// the disk full.
+/// Allocates disk space for the record files before anything is written there, so that the records of an accepted entry
+/// never find the disk full (rule S6).
 /// </summary>
-/// <param name="path">Of the files, without the number.</param>
-/// <param name="files">They.</param>
-/// <param name="options">Sizes, and how much is held in reserve.</param>
+/// <param name="path">The path of the files, without the number.</param>
+/// <param name="files">Opens the files.</param>
+/// <param name="options">Has the sizes of pages and files, and the size of the reserve.</param>
 internal sealed class RecordReserve(string path, RecordFiles files, RecordStoreOptions options)
 {
     private readonly long pageBytes = options.PageBytes;
@@ -17,26 +17,28 @@ internal sealed class RecordReserve(string path, RecordFiles files, RecordStoreO
     private readonly Lock allocating = new();
     private long allocatedEnd;
 
-    /// <summary>For tests: throws in place of the disk.</summary>
+    /// <summary>For tests: is called before space is allocated, and may throw to simulate a full disk.</summary>
     internal Action<long>? BeforeAllocate { get; set; } = options.BeforeAllocate;
 
     /// <summary>
-    /// At open: everything below the page of this address is written, and the rest counts as not allocated.
+    /// Sets the starting point when the store opens. All below the page of this address is already written, and the
+    /// rest counts as not allocated.
     /// </summary>
     public void BeginAt(long address) => allocatedEnd = address - (address % pageBytes);
 
     /// <summary>
-    /// Takes the space of the files up to an address, and some in reserve, so that no write below it finds the disk
-    /// full. False: it is not there.
-    /// Where the file system cannot set space aside, it is taken for granted, and a write that finds none waits.
+    /// Allocates the files up to an address, and a reserve beyond it if possible, so that no write below the address
+    /// finds the disk full. If the file system cannot allocate in advance, the space is assumed to exist, and a write
+    /// that finds none waits.
     /// </summary>
+    /// <returns>False if the disk has too little space. <paramref name="obstacle"/> then has the reason.</returns>
     public bool TryAllocate(long end, out string? obstacle)
     {
         obstacle = null;
         end += pageBytes - 1 - ((end + pageBytes - 1) % pageBytes);
         using Lock.Scope one = allocating.EnterScope();
 
-        // In steps: a call for each batch would cost more than the batch.
+        // Allocate in large steps, because a system call for each batch would cost more than the batch.
         if (allocatedEnd < end + (reserveBytes / 2) && !TryTake(end + reserveBytes, ref obstacle) && allocatedEnd < end)
         {
             TryTake(end, ref obstacle);

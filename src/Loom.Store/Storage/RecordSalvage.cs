@@ -4,16 +4,20 @@ using Loom.Store.State;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The intact records of directories that no member has open, whatever else is damaged in them (S9). It needs neither
-/// their checkpoints nor their hints. The first use reads all their files. The caller verifies what it takes. One thread.
+/// Finds the intact records in directories that no member has open, whatever else is damaged there (rule S9). It needs
+/// neither their checkpoints nor their hints, because its first use scans all their record files. The caller must
+/// verify the records that it takes. It is not thread-safe.
 /// </summary>
-/// <param name="directories">Records directories.</param>
+/// <param name="directories">The paths of the records directories to search.</param>
 internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordReads
 {
     private List<Generation> Generations =>
         field ??= [.. directories.Where(Directory.Exists).SelectMany(GenerationsOf)];
 
-    /// <summary>What is stored under a key: a stub only where no directory has more. Empty: none has it.</summary>
+    /// <summary>
+    /// Returns the stored bytes of a record, or empty if no directory has it. It returns a stub only if no directory
+    /// has the full record.
+    /// </summary>
     public ReadOnlyMemory<byte> Find(RecordKey at) =>
         Generations
             .Select(generation => generation.Read(at))
@@ -29,7 +33,10 @@ internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordRe
             : !record.IsEmpty;
     }
 
-    /// <summary>Shows a rebuild the records that its own files lack. The sums of its checkpoint decide whether they fit.</summary>
+    /// <summary>
+    /// Adds to a rebuild the records that its own files lack. The sums in the rebuild's checkpoint then decide whether
+    /// they are the right ones.
+    /// </summary>
     public void AddMissing(MachineState state, IRecordRebuild rebuild, RecordAddresses own)
     {
         foreach (Generation generation in Generations)
@@ -79,7 +86,7 @@ internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordRe
 
         public IEnumerable<RecordKey> Keys => places.Keys;
 
-        /// <summary>The highest revision among them.</summary>
+        /// <summary>The highest revision of the intact records in this generation.</summary>
         public long Newest { get; private set; }
 
         public ReadOnlyMemory<byte> Read(RecordKey at)

@@ -3,8 +3,9 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads the record files, on a thread of its own. After each checkpoint it writes the hints of the new records. And it
-/// verifies all records slowly: a minute after the start, after any damage, and once a day (S9).
+/// Reads the record files in the background, for two purposes. After each checkpoint it writes the hints of the new
+/// records. And it slowly verifies all records (a scrub): a minute after the start, after any damage, and once a day
+/// (rule S9).
 /// </summary>
 internal sealed class RecordScrub(
     RecordDevice device,
@@ -16,7 +17,10 @@ internal sealed class RecordScrub(
     RecordErrors errors
 )
 {
-    /// <summary>From one round to the next that damage asks for. A record that stays lost must not keep the disk busy.</summary>
+    /// <summary>
+    /// The minimum time between two scrubs that are triggered by damage. Without it, a record that stays lost would
+    /// keep the disk busy.
+    /// </summary>
     private const int LeastPauseMilliseconds = 600_000;
 
     private readonly RecordThreads thread = new("loom-records-scrub", 1, errors);
@@ -31,13 +35,16 @@ internal sealed class RecordScrub(
     private bool isStarted;
     private volatile bool closed;
 
-    /// <summary>For tests: how often all files were verified.</summary>
+    /// <summary>For tests: how many scrubs of all files have finished.</summary>
     internal int Rounds { get; private set; }
 
     /// <summary>For tests: the address below which the hints are written.</summary>
     internal long Hinted => Volatile.Read(ref hinted);
 
-    /// <summary>There is a new checkpoint. Any thread; returns at once.</summary>
+    /// <summary>
+    /// Wakes the thread, so that it writes the hints for a new checkpoint. Any thread may call it, and it returns at
+    /// once.
+    /// </summary>
     public void Consider()
     {
         lock (signal)
@@ -52,14 +59,16 @@ internal sealed class RecordScrub(
         }
     }
 
-    /// <summary>Damage seldom comes alone, so the next round begins now. Any thread; returns at once.</summary>
+    /// <summary>
+    /// Asks for a scrub now, because one damaged record suggests more. Any thread may call it, and it returns at once.
+    /// </summary>
     public void Hasten()
     {
         Volatile.Write(ref isHastened, true);
         Consider();
     }
 
-    /// <summary>False: it hangs in the disk.</summary>
+    /// <summary>Stops the thread. Returns false if it still hangs in the disk at the deadline.</summary>
     public bool Close(long untilTicks)
     {
         lock (signal)
@@ -90,7 +99,10 @@ internal sealed class RecordScrub(
         } while (Wait());
     }
 
-    /// <summary>A full disk or a limit of open files is no damage. The next turn tries again.</summary>
+    /// <summary>
+    /// Runs work and ignores I/O errors. A full disk or a limit of open files is no damage, and the next turn tries
+    /// again.
+    /// </summary>
     private static void Try(Action work)
     {
         try
@@ -100,7 +112,7 @@ internal sealed class RecordScrub(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException) { }
     }
 
-    /// <summary>False: the store closes.</summary>
+    /// <summary>Waits until the next page is due or the thread is woken. Returns false if the store closes.</summary>
     private bool Wait()
     {
         lock (signal)
@@ -145,7 +157,7 @@ internal sealed class RecordScrub(
         scrubbed = until;
         if (until < scan.EndOfPage(from))
         {
-            // The hints are verified, too: writing them begins anew, and finds those that are not intact.
+            // Verify the hints too. Writing them from the start finds and replaces the blocks that are damaged.
             (scrubbed, nextPage) = (0, Environment.TickCount64 + options.ScrubMilliseconds);
             Volatile.Write(ref hinted, 0);
             WriteHints();

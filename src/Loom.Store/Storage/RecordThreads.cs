@@ -1,10 +1,13 @@
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// A few threads for blocking file work, started when first needed. Requests are done in order when there is one
-/// thread.
-/// The queue is bounded by its users: 64 reads for each thread that waits, one for each asynchronous read, and the pages that fit into the log's memory.
+/// A small pool of dedicated threads for blocking file work, which are started when they are first needed. With a limit
+/// of one thread, work runs in the order in which it was posted.
 /// </summary>
+/// <remarks>
+/// The queue has no limit of its own, because its users bound it: 64 reads for each waiting thread, one item for each
+/// asynchronous read, and the pages that fit into the log's memory.
+/// </remarks>
 internal sealed class RecordThreads(string name, int limit, RecordErrors errors)
 {
     private const int StackBytes = 512 * 1024;
@@ -34,9 +37,12 @@ internal sealed class RecordThreads(string name, int limit, RecordErrors errors)
     }
 
     /// <summary>
-    /// Finishes what is queued, then stops. False: a thread hangs in the disk, and the caller must not hang with it. It
-    /// is a background thread and may still write where it was told to.
+    /// Finishes the queued work, and stops the threads. It waits only until a deadline, because the caller must not
+    /// hang with the disk.
     /// </summary>
+    /// <param name="untilTicks">The deadline, as a value of <see cref="Environment.TickCount64"/>.</param>
+    /// <returns>False if a thread is still running. It is a background thread, and may still complete its
+    /// write.</returns>
     public bool Stop(long untilTicks)
     {
         lock (queue)
@@ -79,7 +85,7 @@ internal sealed class RecordThreads(string name, int limit, RecordErrors errors)
             {
                 work();
             }
-            // Thrown by FASTER out of a completion: what it was doing will never end, so the replica does.
+            // FASTER has thrown from a completion callback. Its operation will never finish, so the replica must end.
             catch (Exception e)
             {
                 errors.Report(e);

@@ -4,8 +4,8 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Appends records, each with its checksum, and those that are too large for a page in pieces. The applier's thread, or
-/// another one in its place.
+/// Appends records to FASTER's log, each with its checksum. It cuts a record that is too large for a page into pieces.
+/// Only the applier's thread may call it, or another thread that holds the applier's lock.
 /// </summary>
 internal sealed class RecordWriter(
     RecordSession session,
@@ -14,7 +14,9 @@ internal sealed class RecordWriter(
     RecordErrors errors
 ) : IDisposable
 {
-    /// <summary>What the next checkpoint waits for.</summary>
+    /// <summary>
+    /// The FASTER session of the appends. A checkpoint waits for this session before it fixes its end address.
+    /// </summary>
     public RecordSession Session => session;
 
     public void Append(RecordKey key, ReadOnlySpan<byte> record)
@@ -26,7 +28,7 @@ internal sealed class RecordWriter(
             && reads.TryRead(key, out ReadOnlyMemory<byte> known)
         )
         {
-            // Replaying a revision writes nothing; other bytes under a revision would be a second truth.
+            // A replayed revision writes nothing. It must have the same bytes, or one revision would have two contents.
             if (!known.Span.SequenceEqual(record))
             {
                 throw new InvalidOperationException($"record {key.Main}.{key.Sub} was written before with other bytes");
@@ -42,7 +44,10 @@ internal sealed class RecordWriter(
         }
     }
 
-    /// <summary>Appends what the log holds in one: a whole record, or a piece. An older copy is not read any more.</summary>
+    /// <summary>
+    /// Appends one item of the log as it is: a whole record, or a piece of one. Reads no longer use an older copy of
+    /// it.
+    /// </summary>
     public unsafe void AppendStored(RecordKey key, ReadOnlySpan<byte> record)
     {
         errors.ThrowIfAny();
@@ -57,7 +62,7 @@ internal sealed class RecordWriter(
 
         addresses.Set(key, address);
 
-        // Upsert may have given a page away whose write failed.
+        // The upsert may have evicted a page whose write has failed.
         errors.ThrowIfAny();
     }
 

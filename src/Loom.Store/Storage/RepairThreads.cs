@@ -4,9 +4,13 @@ using Loom.Store.Repair;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Drives the repair of a store, and lets the finders of damage wait for it. One thread fetches and another writes:
-/// the applier may wait for a copy while it holds the lock that the write needs. A store without damage has neither.
+/// Runs a store's <see cref="RecordRepair"/> in the background, and lets the threads that find damage wait for the
+/// result.
 /// </summary>
+/// <remarks>
+/// One thread fetches copies and another writes them, because the applier may wait for a copy while it holds the lock
+/// that the write needs. A store without damage starts neither thread.
+/// </remarks>
 internal sealed class RepairThreads(
     RecordRepair repair,
     RecordAddresses addresses,
@@ -14,7 +18,10 @@ internal sealed class RepairThreads(
     RecordErrors errors
 )
 {
-    /// <summary>A record is settled in some seconds, unless the disk or each of many members is slow.</summary>
+    /// <summary>
+    /// How long a read waits for a repair. A repair takes a few seconds, unless the disk or each of many members is
+    /// slow.
+    /// </summary>
     private const int MaxWaitMilliseconds = 15_000;
 
     private readonly RecordThreads fetcher = new("loom-records-fetch", 1, errors);
@@ -27,7 +34,7 @@ internal sealed class RepairThreads(
 
     private static long Now => Environment.TickCount64;
 
-    /// <summary>Returns at once.</summary>
+    /// <summary>Queues a damaged record for repair, and returns its entry at once.</summary>
     public DamagedRecord Note(RecordKey at, long address, bool isAwaited = false)
     {
         DamagedRecord record = repair.Note(at, files.Describe(address), Now, () => addresses.Find(at) != address);
@@ -46,7 +53,10 @@ internal sealed class RepairThreads(
         return record;
     }
 
-    /// <summary>For the threads of the store, which may find millions: waits while too many are noted.</summary>
+    /// <summary>
+    /// Queues a damaged record for repair, but first waits while the queue is full. The store's own threads use it,
+    /// because they may find millions of such records.
+    /// </summary>
     public DamagedRecord NoteWhenRoom(RecordKey at, long address)
     {
         while (repair.IsFull && Wait(1000)) { }
@@ -54,8 +64,11 @@ internal sealed class RepairThreads(
         return Note(at, address);
     }
 
-    /// <summary>Waits for a copy. Without one it gives the stub; it gives nothing of a record that compaction has dropped.</summary>
-    /// <returns>Null: the record has another address by now.</returns>
+    /// <summary>
+    /// Queues a damaged record for repair, and blocks until a good copy is found or the search has failed.
+    /// </summary>
+    /// <returns>The copy, or else the record's stub. The result is empty if compaction has dropped the record. It is
+    /// null if the record has moved to another address, so that the caller must read it again.</returns>
     /// <exception cref="LoomException">Corruption: there is neither a copy nor a stub.</exception>
     public ReadOnlyMemory<byte>? Read(RecordKey at, long address)
     {
@@ -77,7 +90,9 @@ internal sealed class RepairThreads(
         };
     }
 
-    /// <summary>Returns when the repair has gone on, or after a time. False: the store closes.</summary>
+    /// <summary>
+    /// Waits until the repair has made progress, or the time has passed. Returns false if the store closes.
+    /// </summary>
     public bool Wait(long milliseconds)
     {
         lock (signal)
@@ -91,7 +106,10 @@ internal sealed class RepairThreads(
         }
     }
 
-    /// <summary>False: a write hangs in the disk. The fetching thread writes nothing, so it need not end first.</summary>
+    /// <summary>
+    /// Stops both threads. Returns false if a write still hangs in the disk at the deadline. It does not wait for the
+    /// fetching thread, which writes nothing.
+    /// </summary>
     public bool Close(long untilTicks)
     {
         lock (signal)
@@ -126,7 +144,9 @@ internal sealed class RepairThreads(
         }
     }
 
-    /// <summary>False: nothing is damaged any more, or the store closes.</summary>
+    /// <summary>
+    /// Waits until a record is due for another fetch. Returns false if no damaged record is left, or the store closes.
+    /// </summary>
     private bool AwaitWork()
     {
         lock (signal)

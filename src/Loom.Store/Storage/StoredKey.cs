@@ -3,13 +3,14 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// A record key as FASTER keeps it: 16 bytes, none undefined, because FASTER writes them to the disk as they are (S1).
+/// A record's position in the form that FASTER uses as its key (rule S1). All 16 bytes are defined, because FASTER
+/// writes them to the disk as they are.
 /// </summary>
 internal readonly struct StoredKey(RecordKey key)
 {
     public readonly long Main = key.Main;
     public readonly int Sub = key.Sub;
 
-    /// <summary>Occupies what would be padding.</summary>
+    /// <summary>Fills what would otherwise be padding with undefined content.</summary>
     public readonly int Zero = 0;
 }

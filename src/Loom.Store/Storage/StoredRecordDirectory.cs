@@ -5,22 +5,26 @@ using Loom.Store.State;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The records of a member that does not run. It opens what the member would open. Where that is nothing, it joins a
-/// checkpoint with the intact records of all directories (S9). Nothing in a directory changes.
+/// Opens the records of a stopped member for reading, and changes no file. It opens the checkpoint that the member
+/// itself would open. If none is usable, it combines a checkpoint with the intact records of all given directories
+/// (rule S9).
 /// </summary>
-/// <param name="path">The records directory.</param>
-/// <param name="others">Those of other members of its cluster.</param>
+/// <param name="path">The path of the member's records directory.</param>
+/// <param name="others">The records directories of other members of the same cluster.</param>
 internal sealed class StoredRecordDirectory(string path, IReadOnlyList<string> others) : IRecordDirectory
 {
     private readonly RecordSalvage copies = new(others.Prepend(path).SelectMany(WithGivenUp));
     private readonly List<string> damage = [];
 
-    /// <summary>The member would not start with the state that was opened.</summary>
+    /// <summary>
+    /// True if the opened state had to be combined from several sources. The member itself could not start from its
+    /// directory.
+    /// </summary>
     public bool IsJoined { get; private set; }
 
     public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
     {
-        // Without a log, only a state of its own says what the member held.
+        // Without a Raft log, only the member's own checkpoints can show what it held.
         bool hasLog = origin.LogLast < long.MaxValue;
         OpenedRecords empty = new(new StoredRecords(null, copies), State: null, PreviousIndex: 0);
         damage.Clear();
@@ -52,7 +56,8 @@ internal sealed class StoredRecordDirectory(string path, IReadOnlyList<string> o
     private static string[] WithGivenUp(string directory) => [directory, Path.Combine(directory, GivenUpRecords.Name)];
 
     /// <summary>
-    /// Newest first. Behind them the state with which the log began, if the member stopped before it was put in force.
+    /// Returns the checkpoints that may be opened, newest first. The last one is the installed snapshot at which the
+    /// Raft log starts, if the member stopped before it had adopted that snapshot.
     /// </summary>
     private static IEnumerable<(string Name, Func<CheckpointFile> Read)> Candidates(CheckpointFiles files, long logBase)
     {

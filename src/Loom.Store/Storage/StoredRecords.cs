@@ -3,11 +3,12 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The records of a checkpoint, read where they lie and without FASTER, so that not one byte of them changes. What is
-/// appended stays in memory: it is as much as the log holds behind the checkpoint. One thread.
+/// A record store that reads a checkpoint's files directly, without FASTER, so that not one byte of them changes.
+/// Appended records stay in memory, and are only as many as the Raft log holds after the checkpoint. It is not
+/// thread-safe.
 /// </summary>
-/// <param name="load">The records; null: it begins empty.</param>
-/// <param name="copies">Gives the records that are damaged here.</param>
+/// <param name="load">The records of the checkpoint, or null to start empty.</param>
+/// <param name="copies">Supplies the records that are damaged or missing in these files.</param>
 internal sealed class StoredRecords(RecordLoad? load, RecordSalvage copies) : IRecordStore
 {
     // Most records are shorter, so one read is enough.
@@ -32,7 +33,10 @@ internal sealed class StoredRecords(RecordLoad? load, RecordSalvage copies) : IR
 
     public void Dispose() { }
 
-    /// <summary>Of a damaged record without a copy it gives the stub. Empty: it is not there.</summary>
+    /// <summary>
+    /// Returns a record from the files, or from another directory if it is damaged here. Without a good copy it returns
+    /// the stub. The result is empty if the record does not exist.
+    /// </summary>
     private ReadOnlyMemory<byte> Read(RecordKey key)
     {
         ReadOnlyMemory<byte> own = ReadOwn(key);

@@ -3,14 +3,14 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads whole records from memory or the files: compares each with its checksum, has damage repaired, and joins those that are stored in
-/// pieces. Any thread.
+/// Reads whole records from memory or from the files. It verifies the checksum of each, has damaged ones repaired, and
+/// joins those that are stored in pieces. Any thread may call it.
 /// </summary>
-/// <param name="addresses">Where they are.</param>
-/// <param name="memory">Has the newest.</param>
-/// <param name="disk">Has the others.</param>
-/// <param name="errors">The store's.</param>
-/// <param name="repair">Gives what stands for a damaged record: <see cref="RepairThreads.Read"/>.</param>
+/// <param name="addresses">Gives the address of each record.</param>
+/// <param name="memory">Reads the newest records, which are still in memory.</param>
+/// <param name="disk">Reads the older records from the files.</param>
+/// <param name="errors">Knows whether the store has failed or is closed.</param>
+/// <param name="repair">Returns the replacement for a damaged record, as <see cref="RepairThreads.Read"/> does.</param>
 internal sealed class VerifiedReads(
     RecordAddresses addresses,
     MemoryPages memory,
@@ -19,10 +19,12 @@ internal sealed class VerifiedReads(
     Func<RecordKey, long, ReadOnlyMemory<byte>?> repair
 ) : IRecordReads
 {
-    /// <summary>Reads of one caller that wait for the disk together.</summary>
+    /// <summary>The maximum number of disk reads that one caller has under way at once.</summary>
     private const int Width = 64;
 
-    /// <summary>What a reader in the order of the disk fetches at once.</summary>
+    /// <summary>
+    /// The number of bytes that are fetched at once for a reader that goes through the records in disk order.
+    /// </summary>
     private const int WindowBytes = 256 << 10;
 
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => TryRead(key, null, out record);
@@ -53,7 +55,7 @@ internal sealed class VerifiedReads(
         Span<long> places = stackalloc long[Width];
         for (int at = 0; at < keys.Length; at += Width)
         {
-            // All addresses first: the processor then waits for several cache misses at a time.
+            // Look up all addresses first, so that the CPU waits for several cache misses at a time.
             ReadOnlySpan<RecordKey> some = keys.Slice(at, Math.Min(Width, keys.Length - at));
             for (int i = 0; i < some.Length; i++)
             {
@@ -67,8 +69,8 @@ internal sealed class VerifiedReads(
 
     /// <inheritdoc/>
     /// <remarks>
-    /// A record never changes, so an intact copy at its old place is as good as any. All else takes the usual way, which
-    /// repairs damage and joins pieces.
+    /// A record never changes, so an intact copy at its old address is still valid. In every other case it falls back
+    /// to the ordinary read, which repairs damage and joins pieces.
     /// </remarks>
     public ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window)
     {
@@ -82,7 +84,7 @@ internal sealed class VerifiedReads(
         int length = LoggedRecord.RecordOffset + LoggedRecord.RecordBytes(window.At(place).Span, room);
         if (place != 0 && window.At(place).Length < length)
         {
-            // With the header behind it: the next record may be as large.
+            // Read the following header too, because the next record may be just as large.
             Fill(
                 place,
                 window.MoveTo(place, Math.Min(room, Math.Max(WindowBytes, length + 2 * LoggedRecord.RecordOffset)))
@@ -99,7 +101,10 @@ internal sealed class VerifiedReads(
             : default;
     }
 
-    /// <summary>What is stored under a key, from the memory or else from its file. False: neither has it intact.</summary>
+    /// <summary>
+    /// Reads the stored bytes of a record from memory, or else from its file, without a repair. Returns false if
+    /// neither has it intact, or if it is only a stub.
+    /// </summary>
     public bool TryReadIntact(RecordKey key, out ReadOnlyMemory<byte> stored)
     {
         errors.ThrowIfEnded();
@@ -154,7 +159,10 @@ internal sealed class VerifiedReads(
     private bool TryReadAtOnce(long address, ref FoundRecord found) =>
         memory.TryCopy(address, ref found) || disk.TryReadCached(address, ref found);
 
-    /// <summary>Verifies what was found, and joins its pieces.</summary>
+    /// <summary>
+    /// Verifies the bytes that were read, has the record repaired if they are damaged, and joins its pieces. Returns
+    /// false if the record no longer exists.
+    /// </summary>
     private bool TryComplete(RecordKey key, long address, in FoundRecord found, out ReadOnlyMemory<byte> record)
     {
         if (found.IsIntact(key) && !RecordStub.Is(found.Record.Span))
@@ -163,7 +171,8 @@ internal sealed class VerifiedReads(
         }
         else
         {
-            // A page whose write failed is no damage. Nor is a file that was given back after the record had moved.
+            // Rule out two causes that are no damage: a failed write of the page, and a file that was deleted after the
+            // record had moved.
             errors.ThrowIfEnded();
             if (addresses.Find(key) != address)
             {
@@ -179,7 +188,7 @@ internal sealed class VerifiedReads(
             record = copy;
         }
 
-        // A record or a piece that is gone: compaction has overtaken the read.
+        // If the record or one of its pieces is gone, a compaction has overtaken this read.
         return RecordPieces.IsHead(record.Span)
             ? RecordPieces.TryJoin(key, record.Span, this, out record)
             : !record.IsEmpty;

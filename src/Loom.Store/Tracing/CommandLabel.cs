@@ -2,7 +2,7 @@ using Loom.Store.Commands;
 
 namespace Loom.Store.Tracing;
 
-/// <summary>What a report calls a write.</summary>
+/// <summary>Gives the name and the key by which a report identifies a write.</summary>
 internal static class CommandLabel
 {
     public static string NameOf(Command command) =>
@@ -25,7 +25,7 @@ internal static class CommandLabel
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>The first key that it may change; empty: it names none.</summary>
+    /// <summary>Returns the first key that a command may change, or empty if it names none.</summary>
     public static ReadOnlyMemory<byte> KeyOf(Command command) =>
         command switch
         {

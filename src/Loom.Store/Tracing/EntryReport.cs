@@ -3,14 +3,16 @@ using Loom.Raft;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// What one member tells another about an entry. Durations are ticks since the entry came into its log: no reading of a
-/// clock leaves a member. Null: not yet, or forgotten.
+/// One member's timings for a log entry, as it reports them to another member. Durations are in ticks since the entry
+/// was appended to the reporting member's log, so no clock reading leaves a member. A duration is null if it has not
+/// ended yet, or is forgotten.
 /// </summary>
-/// <param name="IsDurable">The entry is flushed there.</param>
-/// <param name="Disk">Until it was flushed.</param>
-/// <param name="Commit">Until the member knew that it is committed.</param>
-/// <param name="Acknowledged">Only from the leader that appended it: until each other member's acknowledgement.</param>
-/// <param name="Holder">Only from that leader: the holder of a read lease that delayed the commit.</param>
+/// <param name="IsDurable">Whether the member has flushed the entry.</param>
+/// <param name="Disk">The time until the entry was flushed.</param>
+/// <param name="Commit">The time until the member knew that the entry was committed.</param>
+/// <param name="Acknowledged">The time until each other member acknowledged the entry, by member id. Only the leader
+/// that appended the entry reports it.</param>
+/// <param name="Holder">The holder of a read lease that delayed the commit. Only that leader reports it.</param>
 internal sealed record EntryReport(
     bool IsDurable = false,
     long? Disk = null,
@@ -19,9 +21,11 @@ internal sealed record EntryReport(
     HolderWait? Holder = null
 )
 {
-    /// <param name="times">Of a committed entry.</param>
-    /// <param name="self">The member that has these times.</param>
-    /// <param name="isApplied">The entry is applied there. So it is durable, also where the time is forgotten.</param>
+    /// <summary>Converts a member's clock readings for an entry into durations.</summary>
+    /// <param name="times">The readings for a committed entry.</param>
+    /// <param name="self">The member that took the readings.</param>
+    /// <param name="isApplied">Whether that member has applied the entry. The entry is then durable, even if the time
+    /// of its flush is forgotten.</param>
     public static EntryReport Of(EntryTimes times, MemberId self, bool isApplied) =>
         new(
             isApplied || times.Durable is not null,
@@ -35,7 +39,10 @@ internal sealed record EntryReport(
                 : null
         );
 
-    /// <summary>A later response knows more of what came late, and may have forgotten what came early.</summary>
+    /// <summary>
+    /// Merges this report with a later one from the same member. The later one knows more of the late steps, but may
+    /// have forgotten the early ones.
+    /// </summary>
     public EntryReport With(EntryReport later) =>
         new(
             IsDurable || later.IsDurable,
@@ -48,5 +55,7 @@ internal sealed record EntryReport(
         );
 }
 
-/// <summary>The id of a holder, and how long the commit waited for it after a quorum had the entry.</summary>
+/// <summary>
+/// The id of a member with a read lease, and how long a commit waited for that member after a quorum had the entry.
+/// </summary>
 internal sealed record HolderWait(ulong Member, long Ticks);

@@ -8,24 +8,34 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Asks all members for their part in the observed writes, after the callers have their responses. It also serves that
-/// request for this member. One request names many writes. There are five rounds a second at most, and none while no
-/// write waits.
+/// Asks all members for their timings of the observed writes, and responds to the same request from other members. It
+/// asks after the callers have their responses, so it delays no write. One request covers many writes. It sends at most
+/// five rounds a second, and none while no write is waiting.
 /// </summary>
 internal sealed class EntryReportCollector : IDisposable
 {
     private const string Topic = "loom.writes.entries";
 
-    /// <summary>Writes that wait, all in one request of less than 64 KiB. Another one keeps this member's facts only.</summary>
+    /// <summary>
+    /// The maximum number of writes that wait for timings, which all fit into one request of less than 64 KiB. A
+    /// further write gets only this member's timings.
+    /// </summary>
     private const int MaxWaiting = 1024;
 
-    /// <summary>Traces get a part of the places, so that they cannot crowd out slow and recorded writes.</summary>
+    /// <summary>
+    /// The lower limit for writes that are only traced, so that they cannot crowd out slow and recorded writes.
+    /// </summary>
     private const int MaxWaitingForTraces = 512;
 
-    /// <summary>After this time (ns) a report says that a member does not have the write yet.</summary>
+    /// <summary>
+    /// The nanoseconds after which a write is reported as it is, even if some member does not have it yet.
+    /// </summary>
     private const long Timeout = 5_000_000_000;
 
-    /// <summary>A member gets a second request: the pause that slowed a write often costs the first response too.</summary>
+    /// <summary>
+    /// The number of unanswered requests after which a member is given up. It gets a second request, because the pause
+    /// that slowed a write often costs the first response too.
+    /// </summary>
     private const int MaxMisses = 2;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
@@ -49,9 +59,11 @@ internal sealed class EntryReportCollector : IDisposable
         _ = RunAsync(closing.Token);
     }
 
-    /// <summary>False: too many wait, or the store closes. The write is settled then.</summary>
-    /// <param name="write">With an entry.</param>
-    /// <param name="isKept">It is slow or recorded, and not only traced.</param>
+    /// <summary>Queues a write, so that its timings are collected.</summary>
+    /// <param name="write">A write whose log entry is known.</param>
+    /// <param name="isKept">True if the write is slow or recorded, and not only traced.</param>
+    /// <returns>False if too many writes are waiting, or the store is closing. The write is then settled at
+    /// once.</returns>
     public bool TryAdd(ObservedWrite write, bool isKept)
     {
         if (
@@ -67,7 +79,9 @@ internal sealed class EntryReportCollector : IDisposable
         return false;
     }
 
-    /// <summary>Waits for nothing. The writes that still wait are settled with what is known.</summary>
+    /// <summary>
+    /// Stops collecting, and returns at once. The writes that are still waiting are settled with what is known.
+    /// </summary>
     public void Dispose()
     {
         registration.Dispose();
@@ -81,7 +95,7 @@ internal sealed class EntryReportCollector : IDisposable
         List<ObservedWrite> open = [];
         while (open.Count > 0 || await arrivals.Reader.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
         {
-            // Far members get the time to acknowledge, and more writes join the request.
+            // The pause gives distant members time to acknowledge, and lets more writes join the request.
             await Task.Delay(Pause, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             while (arrivals.Reader.TryRead(out ObservedWrite? write))
             {
@@ -154,7 +168,10 @@ internal sealed class EntryReportCollector : IDisposable
         };
     }
 
-    /// <summary>Each member that responds has the write, and the leader has heard so, as far as it still listens.</summary>
+    /// <summary>
+    /// Returns whether nothing more can be learned about a write. Each responding member must have flushed it, and the
+    /// leader must have that member's acknowledgement, unless the leader has changed or no longer responds.
+    /// </summary>
     private bool IsComplete(ObservedWrite write)
     {
         MemberPart? leader = write.Parts.FirstOrDefault(part => part.Facts?.Acknowledged is not null);
@@ -179,7 +196,7 @@ internal sealed class EntryReportCollector : IDisposable
         }
         catch (Exception error)
         {
-            // The application's listeners run in there.
+            // Emitting spans runs the application's listeners, which may throw anything.
             Warn(error);
         }
 

@@ -19,8 +19,8 @@ public sealed record MemberWrite
     public bool IsDurable { get; init; }
 
     /// <summary>
-    /// From the beginning of the write until this member had flushed it. It is exact for the member that made the write.
-    /// For the others it assumes that a link takes as long in each direction.
+    /// The time from the start of the write until this member had flushed it. It is exact for the member that made the
+    /// write. For the others it assumes that a link takes as long in each direction.
     /// </summary>
     public TimeSpan? DurableAfter { get; init; }
 
@@ -37,7 +37,8 @@ public sealed record MemberWrite
     public TimeSpan? Network { get; init; }
 
     /// <summary>
-    /// The time from the arrival of the write until this member had flushed it, including the wait for an earlier flush.
+    /// The time from the arrival of the write until this member had flushed it, including the wait for an earlier
+    /// flush.
     /// </summary>
     public TimeSpan? Disk { get; init; }
 

@@ -1,12 +1,15 @@
 namespace Loom.Store.Tracing;
 
-/// <summary>Finds the recording of the code that writes. While there is none, that costs one read of a field.</summary>
+/// <summary>
+/// Finds the <c>WriteRecorder</c> recording that is active in the caller's async context. While no recording is
+/// open, that costs only one read of a field.
+/// </summary>
 internal sealed class Recordings
 {
     private readonly AsyncLocal<Recording?> current = new();
     private int open;
 
-    /// <summary>Null: the caller records nothing, or its recording is full.</summary>
+    /// <summary>The caller's innermost recording, or null if there is none or it is full.</summary>
     public Recording? Current => Volatile.Read(ref open) > 0 && Innermost() is { IsFull: false } found ? found : null;
 
     public Recording Begin(int limit)
@@ -24,7 +27,10 @@ internal sealed class Recordings
         }
     }
 
-    /// <summary>A task that outlives a recording still has it in its context.</summary>
+    /// <summary>
+    /// Returns the innermost recording that has not ended. A task that outlives a recording still has the ended one in
+    /// its context.
+    /// </summary>
     private Recording? Innermost()
     {
         Recording? found = current.Value;

@@ -3,8 +3,8 @@ using Loom.Raft;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// The five slowest writes of each minute of the last hour, so 305 at most. One stall delays thousands of writes. Places
-/// by the minute keep it from pushing out the other incidents of that hour.
+/// Keeps the five slowest writes of each minute of the last hour, which is at most 305 writes. One stall delays
+/// thousands of writes, and the limit for each minute keeps those from pushing out the other incidents of the hour.
 /// </summary>
 internal sealed class SlowList
 {
@@ -19,7 +19,9 @@ internal sealed class SlowList
     private long minuteEnds = long.MinValue;
     private long fastestKept;
 
-    /// <summary>Takes no lock. False: <see cref="TryTake"/> would refuse the write.</summary>
+    /// <summary>
+    /// Returns false if <see cref="TryTake"/> would refuse a write with these times. It takes no lock.
+    /// </summary>
     public bool MayTake(in ProposalTimes times) =>
         times.Ended - times.Began > Volatile.Read(ref fastestKept) || times.Ended >= Volatile.Read(ref minuteEnds);
 
@@ -49,7 +51,10 @@ internal sealed class SlowList
         }
     }
 
-    /// <summary>The slowest of the writes that ended at <paramref name="since"/> (ns) or later.</summary>
+    /// <summary>
+    /// Returns the slowest of the writes that ended at <paramref name="since"/> (in nanoseconds) or later, the slowest
+    /// first.
+    /// </summary>
     public ObservedWrite[] Slowest(int count, long since)
     {
         lock (gate)

@@ -9,7 +9,7 @@ public sealed record SlowWrites
     /// <summary>One sentence for each member that did not respond, and whose writes are therefore missing.</summary>
     public required IReadOnlyList<string> Problems { get; init; }
 
-    /// <summary>The most writes that one call returns.</summary>
+    /// <summary>The maximum number of writes that one call returns.</summary>
     internal const int MaxCount = 100;
 
     /// <summary>How long a member keeps a slow write.</summary>

@@ -11,7 +11,7 @@ internal sealed class SlowestWritesRpc : IDisposable
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>A write that has just ended gets this long for the other members' parts.</summary>
+    /// <summary>How long a response waits for the other members' timings of a write that has just ended.</summary>
     private static readonly TimeSpan PartsTimeout = TimeSpan.FromSeconds(1);
 
     private readonly MemberRpc rpc;

@@ -6,14 +6,16 @@ using Loom.Store.Model;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Estimates which user and which prefix most of this replica's writes come from, so that the doctor can name an
-/// application that floods the cluster. It looks at one write in 64, and keeps the last 10 to 20 seconds.
+/// Estimates which user and which key prefix most of this replica's writes come from, so that the doctor can name an
+/// application that floods the cluster. It samples one write in 64, and keeps the last 10 to 20 seconds.
 /// </summary>
 internal sealed class TopWriters
 {
     private const int OneIn = 64;
 
-    /// <summary>Writes of further sources count only in the total.</summary>
+    /// <summary>
+    /// The maximum number of sources that are counted separately. Writes of further sources count only in the total.
+    /// </summary>
     private const int MaxSources = 256;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
@@ -22,7 +24,7 @@ internal sealed class TopWriters
     private Counts previous = new();
     private Counts current = new();
 
-    /// <summary>Call it for each write. Any thread may.</summary>
+    /// <summary>Counts a write if it is chosen as a sample. Call it for each write, from any thread.</summary>
     public void Sample(Command command)
     {
         if (Random.Shared.Next(OneIn) != 0)
@@ -89,14 +91,19 @@ internal sealed class TopWriters
     }
 }
 
-/// <summary>The source of many writes through one replica.</summary>
-/// <param name="User">It is empty for the embedding process, and if users are not enabled.</param>
-/// <param name="Prefix">The first part of the keys. It is empty for writes without keys, such as grants of leases.</param>
-/// <param name="WritesPerSecond">An estimate. It includes writes that were refused.</param>
-/// <param name="Percent">Its share of all writes through that replica.</param>
+/// <summary>A source of many writes through one replica.</summary>
+/// <param name="User">The user that writes. It is empty for the embedding process, and if authentication is not
+/// enabled.</param>
+/// <param name="Prefix">The first part of the written keys. It is empty for writes without keys, such as grants of
+/// leases.</param>
+/// <param name="WritesPerSecond">The estimated rate, including writes that were refused.</param>
+/// <param name="Percent">This source's share of all writes through the replica.</param>
 internal sealed record WriterReport(string User, string Prefix, long WritesPerSecond, int Percent)
 {
-    /// <summary>The limit is lower for a user, because a cluster with users is shared, and slow disks take few writes.</summary>
+    /// <summary>
+    /// Whether the rate is high enough to flood a cluster. The threshold is lower for a named user, because a cluster
+    /// with users is shared, and slow disks can take only few writes.
+    /// </summary>
     [JsonIgnore]
     public bool MayFlood => WritesPerSecond >= (User.Length > 0 ? 100 : 1000);
 }

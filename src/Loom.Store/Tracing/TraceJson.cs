@@ -5,7 +5,10 @@ using Loom.Raft;
 
 namespace Loom.Store.Tracing;
 
-/// <summary>The requests about writes and their responses. Members differ in version: only add optional fields.</summary>
+/// <summary>
+/// Serializes the requests for the timings of writes, and their responses. Members may run different versions, so only
+/// ever add optional fields.
+/// </summary>
 [JsonSourceGenerationOptions(
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     GenerationMode = JsonSourceGenerationMode.Metadata
@@ -16,7 +19,7 @@ namespace Loom.Store.Tracing;
 [JsonSerializable(typeof(AgedReport[]))]
 internal sealed partial class TraceJson : JsonSerializerContext
 {
-    /// <summary>The items of a member's response, or the sentence that says why there are none.</summary>
+    /// <summary>Returns the items in a member's response, or a sentence that says why there are none.</summary>
     public static (T[]? Items, string? Problem) Read<T>(MemberResponse response, JsonTypeInfo<T[]> type)
     {
         if (response.Problem is not null)
@@ -36,17 +39,22 @@ internal sealed partial class TraceJson : JsonSerializerContext
         }
         catch (JsonException)
         {
-            // Told below: one member's response must not cost those of the others.
+            // This is reported as a problem below, so that one bad response does not lose those of the other members.
         }
 
         return (null, $"{response.Member.Name} gave a response that this version cannot read.");
     }
 }
 
-/// <summary>The index alone may name another entry on a member that followed an earlier leader.</summary>
+/// <summary>
+/// Identifies a log entry. It needs the term, because a member that followed an earlier leader may have another entry
+/// at the same index.
+/// </summary>
 internal readonly record struct EntryName(long Index, long Term);
 
 internal sealed record SlowestWritesRequest(int Count, TimeSpan Within, bool ShowsKeys);
 
-/// <summary>A report, and how long ago its write began. The caller turns that into a time of its own clock.</summary>
+/// <summary>
+/// A report, and how long ago its write started. The receiver converts that age into a time of its own clock.
+/// </summary>
 internal sealed record AgedReport(TimeSpan Age, WriteReport Report);

@@ -3,8 +3,9 @@ using Loom.Raft;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Makes a report of what the members have said. The stages come from the clock of the write's member alone. The other
-/// members add durations, never times.
+/// Builds the <see cref="WriteReport"/> of a write from the timings that the members have reported. The stages are
+/// measured only by the clock of the member that made the write. The other members contribute durations and never clock
+/// readings, so the clocks need not agree.
 /// </summary>
 internal static class WriteAnalysis
 {
@@ -44,7 +45,10 @@ internal static class WriteAnalysis
         return WriteCauses.Of(report, Ticks(leader?.Facts?.Commit), HolderOf(leader?.Facts?.Holder, parts));
     }
 
-    /// <summary>A holder that has left the cluster since has only its id.</summary>
+    /// <summary>
+    /// Returns the name of the lease holder that delayed the commit, and for how long. A holder that has since left the
+    /// cluster is named by its id.
+    /// </summary>
     private static (string Name, TimeSpan Wait)? HolderOf(HolderWait? wait, IReadOnlyList<MemberPart> parts) =>
         wait is null
             ? null
@@ -54,7 +58,10 @@ internal static class WriteAnalysis
                 TimeSpan.FromTicks(wait.Ticks)
             );
 
-    /// <summary>Each stage ends at its moment, or where the stage before it ended, if that is later.</summary>
+    /// <summary>
+    /// Splits the duration of a write into stages, or returns null if a timing is missing. Each stage ends at its own
+    /// event, or where the previous stage ended if that is later.
+    /// </summary>
     private static WriteStages? Stages(ObservedWrite write, EntryTimes entry)
     {
         if (entry is not { Appended: { } appended, Durable: { } durable, Committed: { } committed })
@@ -83,8 +90,8 @@ internal static class WriteAnalysis
     }
 
     /// <summary>
-    /// When the leader appended the entry, since the write began. On another member that is half a round trip before the
-    /// entry came back, and never before the write was sent.
+    /// Returns when the leader appended the entry, measured from the start of the write. If the leader is another
+    /// member, that is estimated as half a round trip before the entry came back, and never before the write was sent.
     /// </summary>
     private static TimeSpan? LeaderAppended(ObservedWrite write, EntryTimes entry, MemberPart? leader)
     {
@@ -124,13 +131,18 @@ internal static class WriteAnalysis
         };
     }
 
-    /// <summary>Since the leader appended the entry. The leader acknowledges by its own flush.</summary>
+    /// <summary>
+    /// Returns the time from the leader's append until a member's acknowledgement. For the leader itself, that is its
+    /// own flush.
+    /// </summary>
     private static TimeSpan? AcknowledgedOf(MemberPart part, MemberPart? leader) =>
         part == leader ? Ticks(part.Facts?.Disk)
         : leader?.Facts?.Acknowledged?.TryGetValue(part.Member.Id.Value, out long ticks) == true ? Ticks(ticks)
         : null;
 
-    /// <summary>What the member's disk does not explain of the leader's wait.</summary>
+    /// <summary>
+    /// Returns a member's network time, which is the leader's wait for its acknowledgement less its disk time.
+    /// </summary>
     private static TimeSpan? NetworkOf(MemberPart part, MemberPart? leader) =>
         AcknowledgedOf(part, leader) - Ticks(part.Facts?.Disk) is { } rest ? NotNegative(rest) : null;
 

@@ -15,7 +15,9 @@ public enum WriteCause
     /// <summary>The write waited in its member before it was sent.</summary>
     Queue = 2,
 
-    /// <summary>The link between the leader and another member, or a pause of one of their processes.</summary>
+    /// <summary>
+    /// The link between the leader and another member was slow, or one of their processes was paused.
+    /// </summary>
     Network = 3,
 
     /// <summary>The disk of a member took long to flush the write.</summary>

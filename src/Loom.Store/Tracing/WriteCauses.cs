@@ -3,14 +3,17 @@ using Loom.Raft;
 
 namespace Loom.Store.Tracing;
 
-/// <summary>Names the cause of a write's longest stage, and says what to do about it.</summary>
+/// <summary>
+/// Finds the cause of a write's longest stage, and words the explanation and the advice for its report.
+/// </summary>
 internal static class WriteCauses
 {
     private const string CheckVoters = "Run loom status to see which voters are missing or behind.";
 
-    /// <param name="report">With its stages and members.</param>
-    /// <param name="leaderCommit">How long the leader waited until the commit; null: not known.</param>
-    /// <param name="holder">The holder of a read lease that the leader waited for, and its part of that time.</param>
+    /// <summary>Returns the report with its cause, explanation and advice filled in.</summary>
+    /// <param name="report">A report that has its stages and members.</param>
+    /// <param name="leaderCommit">How long the leader waited for the commit, or null if that is not known.</param>
+    /// <param name="holder">The holder of a read lease for which the leader waited, and its part of that time.</param>
     public static WriteReport Of(WriteReport report, TimeSpan? leaderCommit, (string Name, TimeSpan Wait)? holder)
     {
         if (report.Stages is not { } stages)
@@ -23,7 +26,7 @@ internal static class WriteCauses
             };
         }
 
-        // The wait for a holder is a part of the stage "commit", and a cause of its own.
+        // The wait for a lease holder is part of the commit stage, but counts as a separate cause.
         TimeSpan held = holder?.Wait ?? TimeSpan.Zero;
         (TimeSpan Took, Func<WriteReport> Explain)[] causes =
         [
@@ -52,7 +55,10 @@ internal static class WriteCauses
             Advice = $"Read the log of {report.Member} to see why it fell behind.",
         };
 
-    /// <summary>A write that failed has no entry to ask about. The member's status at that moment says the most.</summary>
+    /// <summary>
+    /// Returns the report of a failed write with its likely cause. Such a write has no log entry to ask about, so the
+    /// cause is derived from the member's status at that moment.
+    /// </summary>
     public static WriteReport OfFailure(
         WriteReport report,
         RaftException error,
@@ -105,7 +111,10 @@ internal static class WriteCauses
             "That is normal after a start or the loss of a leader. If it happens often, read the members' logs for the reason."
         );
 
-    /// <summary>A write does not wake the member while a flush is under way, so a slow disk shows as a queue too.</summary>
+    /// <summary>
+    /// Explains a long wait in the queue. A write does not wake the member while a flush is under way, so the cause may
+    /// also be a slow disk.
+    /// </summary>
     private static WriteReport Queue(WriteReport report, TimeSpan took) =>
         report.Members.FirstOrDefault(member => member.Name == report.Member)?.Disk > took / 2
             ? Disk(report, report.Member, took)
@@ -121,7 +130,7 @@ internal static class WriteCauses
     {
         if (report.Member != report.Leader && leaderCommit < took / 2)
         {
-            // The leader had its quorum early, and the news was slow.
+            // The leader had its quorum early, so the delay was on the way to this member.
             return Network(report, report.Member, took);
         }
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Is told of each write of this member when it ends. It keeps those that are slow, traced or recorded. For any other
-/// write it compares a few numbers: no clock, no lock, no allocation.
+/// Inspects each write of this member when it ends, and keeps those that are slow, traced or recorded. Any other write
+/// costs only a few comparisons, without a clock reading, a lock or an allocation.
 /// </summary>
 internal sealed class WriteObserver : IDisposable
 {
@@ -33,7 +33,10 @@ internal sealed class WriteObserver : IDisposable
 
     public SlowestWritesRpc Slowest { get; }
 
-    /// <summary>The write is applied here. The state may have refused it: it took its time all the same.</summary>
+    /// <summary>
+    /// Notes a write that this member has applied. A write that the state has refused counts too, because it took just
+    /// as long.
+    /// </summary>
     public void Written(Command command, int bytes, in ProposalResult response, Activity? span)
     {
         ProposalTimes times = response.Times;
@@ -69,7 +72,9 @@ internal sealed class WriteObserver : IDisposable
         }
     }
 
-    /// <summary>The caller got an error instead of a response. Such writes are often the slowest.</summary>
+    /// <summary>
+    /// Notes a write whose caller got an error instead of a response. Such writes are often the slowest.
+    /// </summary>
     public void Failed(Command command, int bytes, RaftException error, Activity? span)
     {
         long now = MonotonicClock.Nanoseconds;

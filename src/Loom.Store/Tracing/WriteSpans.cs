@@ -5,14 +5,15 @@ using Loom.Store.Diagnostics;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Turns a report into spans below the write's own. The write's member makes all of them afterwards, by its own clock.
-/// So no trace context travels in the log, and the other members need no exporter. No span holds a key.
+/// Turns the report of a write into child spans of the write's own span. The member that made the write creates all of
+/// them afterwards, by its own clock. So no trace context travels in the log, and the other members need no exporter.
+/// No span holds a key.
 /// </summary>
 internal static class WriteSpans
 {
     private const string Datacenter = "loom.datacenter";
 
-    /// <summary>What is known while the span of the write is still open.</summary>
+    /// <summary>Adds the tags that are already known to the write's own span, while that is still open.</summary>
     public static void Tag(Activity span, ObservedWrite write) =>
         span.SetTag(MemberMeter.MemberTag, write.Known.Member)
             .SetTag("loom.bytes", write.Known.Bytes)
@@ -112,7 +113,7 @@ internal static class WriteSpans
     {
         DateTimeOffset began = report.Began + from;
 
-        // A span without a length would end when it is disposed of.
+        // Give the span at least one tick. Otherwise disposing of it would set its end to the current time.
         long ticks = Math.Max(1, (to - from)?.Ticks ?? 0);
         return StoreTelemetry
             .Activities.StartActivity(name, ActivityKind.Internal, parent, startTime: began)

@@ -14,7 +14,7 @@ public sealed record WriteStages
     /// </summary>
     public required TimeSpan Queue { get; init; }
 
-    /// <summary>The way to the leader and back, until the write was in the member's own log.</summary>
+    /// <summary>The time that the write took to the leader and back, until it was in the member's own log.</summary>
     public required TimeSpan Forward { get; init; }
 
     /// <summary>

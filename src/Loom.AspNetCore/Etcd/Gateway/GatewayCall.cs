@@ -8,11 +8,10 @@ using Grpc.Core;
 
 namespace Loom.AspNetCore.Etcd.Gateway;
 
-/// <summary>
-/// One call of a gRPC method in this process: its endpoint runs on a request of ours, with pipes for the messages of
-/// both directions. So whatever stands before a service (limits, interceptors, who calls) stands before the gateway
-/// too, and a service cannot tell. Both pipes are bounded: a client that does not read holds up its own call.
-/// </summary>
+/// <summary>Calls a gRPC method inside this process, on behalf of the JSON gateway.</summary>
+/// <remarks>The method's endpoint runs on a synthetic HTTP request, with one pipe for the messages of each direction.
+/// So the limits, the interceptor and the identification of the caller apply to the gateway too, and a service cannot
+/// tell the difference. Both pipes are bounded, so a client that does not read holds up only its own call.</remarks>
 internal sealed class GatewayCall : IAsyncDisposable
 {
     private readonly Pipe requests = new();
@@ -28,7 +27,9 @@ internal sealed class GatewayCall : IAsyncDisposable
         lifetime = CancellationTokenSource.CreateLinkedTokenSource(aborted);
     }
 
-    /// <summary>How it ended; to be asked when <see cref="ReadAsync"/> gave null.</summary>
+    /// <summary>
+    /// The status with which the call has ended. It is valid once <see cref="ReadAsync"/> has returned null.
+    /// </summary>
     public Status Status
     {
         get
@@ -38,7 +39,7 @@ internal sealed class GatewayCall : IAsyncDisposable
                 return new Status(StatusCode.Cancelled, "context canceled");
             }
 
-            // gRPC's own words for a passed deadline are Go's in etcd.
+            // For a passed deadline, send Go's text as etcd does, and not the text of .NET's gRPC.
             return new Status(
                 (StatusCode)code,
                 code == (int)StatusCode.DeadlineExceeded
@@ -70,10 +71,10 @@ internal sealed class GatewayCall : IAsyncDisposable
         await requests.Writer.FlushAsync(cancellationToken);
     }
 
-    /// <summary>The client has no more requests.</summary>
+    /// <summary>Tells the service that the client has no more requests.</summary>
     public ValueTask EndRequestsAsync() => requests.Writer.CompleteAsync();
 
-    /// <summary>The next response; null: there is none, and <see cref="Status"/> says how it ended.</summary>
+    /// <summary>Returns the next response, or null if the call has ended. <see cref="Status"/> then says how.</summary>
     public async ValueTask<IMessage?> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -94,7 +95,7 @@ internal sealed class GatewayCall : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the call where it has not ended, and waits for the service.</summary>
+    /// <summary>Cancels the call if it has not ended, and waits until the service has returned.</summary>
     public async ValueTask DisposeAsync()
     {
         await lifetime.CancelAsync();
@@ -130,7 +131,7 @@ internal sealed class GatewayCall : IAsyncDisposable
         {
             await run(inner);
         }
-        // A call that was aborted may end with anything; that it ended without a status is what its caller sees.
+        // An aborted call may throw any exception. Its caller sees only that it has ended without a status.
         catch (Exception)
         {
             await lifetime.CancelAsync();

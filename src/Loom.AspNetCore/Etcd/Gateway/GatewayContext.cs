@@ -5,19 +5,22 @@ using Microsoft.Extensions.Primitives;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// The request that a gRPC endpoint sees when the gateway calls it: HTTP/2's shape, the headers that mean something to
-/// a service, and the connection of the real one.
+/// Builds the synthetic request that a gRPC endpoint sees when the gateway calls it. It looks like HTTP/2, and has the
+/// connection of the real request and those of its headers that mean something to a service.
 /// </summary>
 internal static class GatewayContext
 {
     private const string MetadataPrefix = "Grpc-Metadata-";
 
-    /// <summary>As pairs, as gRPC's bytes, as the message that is made of them, and as text.</summary>
+    /// <summary>
+    /// A response of the gateway is in memory four times: as key-value pairs, as gRPC's bytes, as the message that is
+    /// parsed from them, and as JSON text.
+    /// </summary>
     private static readonly ResponseCopies Copies = new(4);
 
     /// <summary>
-    /// Who calls, until when, and in which trace. Everything else that HTTP clients send (hosts, agents, cookies) is none of gRPC's
-    /// metadata.
+    /// The headers that are passed on: the caller's token, the deadline and the trace. All else that HTTP clients send,
+    /// such as hosts, agents and cookies, is not gRPC metadata.
     /// </summary>
     private static readonly string[] Passed = ["authorization", "token", "grpc-timeout", "traceparent", "tracestate"];
 
@@ -72,7 +75,10 @@ internal static class GatewayContext
         return headers;
     }
 
-    /// <summary>The names that belong to the protocol itself are not a client's to set through the prefix.</summary>
+    /// <summary>
+    /// Returns whether a client may set this name with the prefix <c>Grpc-Metadata-</c>. It may not set the headers of
+    /// the protocol itself.
+    /// </summary>
     private static bool IsMetadata(string name) =>
         name.Length > 0
         && !name.StartsWith("grpc-", StringComparison.OrdinalIgnoreCase)
@@ -84,10 +90,15 @@ internal static class GatewayContext
         public PipeReader Reader => reader;
     }
 
-    /// <summary>Never begun: gRPC then leaves its status among the headers, where it is found.</summary>
+    /// <summary>
+    /// A response that never counts as started. gRPC therefore puts its status into the headers, where
+    /// <see cref="GatewayCall"/> reads it.
+    /// </summary>
     private sealed class Response(HttpContext outer) : HttpResponseFeature
     {
-        /// <summary>What waits for the end of the response waits for the one that the client gets.</summary>
+        /// <summary>
+        /// Passes the callback on to the real response, so that it runs when the client has received that one.
+        /// </summary>
         public override void OnCompleted(Func<object, Task> callback, object state) =>
             outer.Response.OnCompleted(callback, state);
     }
@@ -102,7 +113,7 @@ internal static class GatewayContext
 
         public void DisableBuffering()
         {
-            // There is none.
+            // This body has no buffering to disable.
         }
 
         public Task SendFileAsync(

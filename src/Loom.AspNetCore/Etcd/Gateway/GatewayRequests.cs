@@ -4,25 +4,28 @@ using Google.Protobuf.Reflection;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// The requests of a body, one at a time. Who sends one keeps nothing of it: a stream may stay open for days after its
-/// first request, and what a request took of the <see cref="RequestBudget"/> is free when the service has it.
+/// Reads the requests in a JSON body one at a time, and passes them to a call. Once the service has a request, nothing
+/// of it is kept here and its share of the <see cref="RequestBudget"/> is released, because a stream may stay open for
+/// days after its first request.
 /// </summary>
 internal sealed class GatewayRequests(JsonBody body, MethodDescriptor method) : IDisposable
 {
     private IMessage? waiting;
 
-    /// <summary>Size of the request that waits, in protobuf's encoding; 0: none does.</summary>
+    /// <summary>
+    /// The size in protobuf's encoding of the request that was read and not yet sent, or 0 if there is none.
+    /// </summary>
     public int WaitingBytes => waiting?.CalculateSize() ?? 0;
 
-    /// <summary>False: the body has ended.</summary>
-    /// <exception cref="JsonBodyException">What comes is no such request.</exception>
+    /// <summary>Reads the next request, and returns false if the body has ended.</summary>
+    /// <exception cref="JsonBodyException">The next JSON value is not a valid request of this method.</exception>
     public async ValueTask<bool> ReadAsync(CancellationToken cancellationToken)
     {
         waiting = await body.ReadAsync(cancellationToken) is { } json ? JsonRequest.Read(json, method.InputType) : null;
         return waiting is not null;
     }
 
-    /// <summary>Sends what waits; an empty request where none does.</summary>
+    /// <summary>Sends the request that was read last to the call, or an empty request if there is none.</summary>
     public async ValueTask SendAsync(GatewayCall call, CancellationToken cancellationToken)
     {
         await call.SendAsync(Take(), cancellationToken);

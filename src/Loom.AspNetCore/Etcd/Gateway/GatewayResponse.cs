@@ -9,11 +9,11 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// What the gateway sends, in the shapes of grpc-gateway v1: a message, an error, a piece of a stream.
+/// Writes the gateway's HTTP responses in the formats of grpc-gateway v1: a message, an error, or a piece of a stream.
 /// </summary>
 internal static class GatewayResponse
 {
-    // Most events fit; larger ones make it grow.
+    // The initial size of a line's buffer. Most events fit, and a larger one makes it grow.
     private const int LineBytes = 1024;
 
     private static readonly JsonWriterOptions Options = new()
@@ -22,7 +22,9 @@ internal static class GatewayResponse
         SkipValidation = true,
     };
 
-    /// <summary>grpc-gateway v1's table; the one of v2 has 400 for FailedPrecondition.</summary>
+    /// <summary>
+    /// Returns the HTTP status for a gRPC code, by the table of grpc-gateway v1. (v2 has 400 for FailedPrecondition.)
+    /// </summary>
     public static int HttpStatus(StatusCode code) =>
         code switch
         {
@@ -65,8 +67,8 @@ internal static class GatewayResponse
     }
 
     /// <summary>
-    /// One line per message, in one chunk, sent at once: most clients read lines, but python-etcd3gw takes a chunk for
-    /// a message.
+    /// Sends one message of a stream at once, as one line in one HTTP chunk. Most clients read lines, but
+    /// python-etcd3gw takes each chunk for a message.
     /// </summary>
     public static async Task WritePieceAsync(
         HttpResponse response,
@@ -86,7 +88,10 @@ internal static class GatewayResponse
         await response.BodyWriter.WriteAsync(line.WrittenMemory, cancellationToken);
     }
 
-    /// <summary>The end of a stream that failed. Its HTTP status is long gone when messages came before.</summary>
+    /// <summary>
+    /// Sends the error that ends a stream. If messages were sent before, the HTTP status has gone out already, and only
+    /// the body tells of the error.
+    /// </summary>
     public static Task WritePieceAsync(HttpResponse response, Status error, CancellationToken cancellationToken)
     {
         if (!response.HasStarted)

@@ -6,15 +6,15 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// etcd's JSON paths, all POST, below /v3/ (or its older name /v3beta/), and the gRPC method behind each. A method that
-/// this node does not serve returns Unimplemented.
+/// Maps the paths of etcd's JSON gateway to their gRPC methods. All take a POST, below /v3/ or its older name /v3beta/.
+/// A method that this node does not serve returns Unimplemented.
 /// </summary>
 internal static class GatewayRoutes
 {
     public static FrozenDictionary<string, MethodDescriptor> All { get; } =
         Table().ToFrozenDictionary(row => row.Path, row => row.Method, StringComparer.Ordinal);
 
-    /// <summary>The path of the method on gRPC.</summary>
+    /// <summary>Returns the path of a method in gRPC, such as <c>/etcdserverpb.KV/Put</c>.</summary>
     public static string GrpcPath(MethodDescriptor method) => $"/{method.Service.FullName}/{method.Name}";
 
     private static IEnumerable<(string Path, MethodDescriptor Method)> Table() =>

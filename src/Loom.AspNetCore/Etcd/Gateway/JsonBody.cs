@@ -5,23 +5,22 @@ using Loom.AspNetCore.Etcd.Translation;
 
 namespace Loom.AspNetCore.Etcd.Gateway;
 
-/// <summary>What is wrong with a body, and the status of the response.</summary>
+/// <summary>Reports a JSON request body that is refused, with the gRPC code to respond with.</summary>
 internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string message) : Exception(message)
 {
     public Grpc.Core.StatusCode Code { get; } = code;
 
-    /// <summary>The body is within its limits, but other requests take the memory for it.</summary>
+    /// <summary>True if the body is within its limits, but other requests hold the memory that it needs.</summary>
     public bool IsBusy { get; init; }
 
     public static JsonBodyException Malformed(string why) =>
         new(Grpc.Core.StatusCode.InvalidArgument, $"malformed request: {why}");
 }
 
-/// <summary>
-/// The JSON values of a request's body, one after the other as they arrive. Bounded: a value has a size, a number of
-/// values in it (<see cref="RequestBudget"/>) and a time to arrive in, once it has begun (the first: once it is waited
-/// for); between values a client may take as long as it likes, as on a stream of gRPC.
-/// </summary>
+/// <summary>Splits a request's body into its JSON values as they arrive, and bounds what each may cost.</summary>
+/// <remarks>A value has a max size, a max number of nested values (<see cref="RequestBudget"/>), and a timeout. The
+/// timeout starts with the value's first byte, or for the first value when it is first awaited. Between values a client
+/// may take as long as it likes, as on a gRPC stream.</remarks>
 internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan timeout)
 {
     private JsonScanner scanner = new();
@@ -29,9 +28,11 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     private bool isFirst = true;
     private long held;
 
-    /// <summary>The next value's bytes, valid until the next call; null: the body has ended.</summary>
-    /// <exception cref="JsonBodyException">It is cut short, too deep, too large, or too slow, or there is no room for it
-    /// now.</exception>
+    /// <summary>
+    /// Returns the bytes of the next value, which are valid until the next call, or null if the body has ended.
+    /// </summary>
+    /// <exception cref="JsonBodyException">The value is cut short, too deep, too large or too slow, or the budget has
+    /// no memory for it now.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {
         Release();
@@ -42,7 +43,7 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         {
             if (!isArmed && (isFirst || value.WrittenCount > 0))
             {
-                // Once for a value: else a byte now and then would keep it alive.
+                // The timeout is set only once for a value. Otherwise a byte now and then would keep the request alive.
                 isArmed = true;
                 isFirst = false;
                 slow.CancelAfter(timeout);
@@ -72,12 +73,12 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         }
     }
 
-    /// <summary>The last value is needed no more.</summary>
+    /// <summary>Returns the memory of the last value to the budget. Its bytes must not be used afterwards.</summary>
     public void Release()
     {
         if (held > 0)
         {
-            // Its buffer goes, too: the body may be a stream's, and stay for days.
+            // Drop the buffer too, because the body may belong to a stream that stays open for days.
             value = new ArrayBufferWriter<byte>();
             budget.Give(ref held);
         }
@@ -105,7 +106,9 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         }
     }
 
-    /// <summary>True: a value is whole. All before <paramref name="consumed"/> is taken.</summary>
+    /// <summary>
+    /// Adds bytes to the current value, up to <paramref name="consumed"/>, and returns whether the value is complete.
+    /// </summary>
     private bool Take(in ReadOnlySequence<byte> buffer, out SequencePosition consumed)
     {
         long position = 0;
@@ -145,7 +148,10 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         }
     }
 
-    /// <summary>A malformed value may never end, and so meet a bound. Its sender must not be told to try again.</summary>
+    /// <summary>
+    /// Throws if the bytes so far are not valid JSON. A malformed value may never end, and so run into a limit. Its
+    /// sender must then hear of the syntax error, and not be told to try again.
+    /// </summary>
     private void RefuseIfMalformed()
     {
         JsonReaderState start = new(new JsonReaderOptions { MaxDepth = JsonScanner.MaxDepth });

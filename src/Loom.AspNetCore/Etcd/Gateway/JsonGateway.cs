@@ -9,8 +9,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// etcd's API as JSON over HTTP: a POST of a request gives its response, or a stream of responses, one line each. The
-/// services are those of gRPC (<see cref="GatewayCall"/>); here is only what happens between a body and a call.
+/// Serves etcd's API as JSON over HTTP. A POST of a request returns its response, or a stream of responses with one in
+/// each line. The gRPC services do the work (<see cref="GatewayCall"/>), and this class only converts between HTTP
+/// bodies and their calls.
 /// </summary>
 internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budget)
 {
@@ -18,12 +19,14 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        // etcd rewrites the older name; /v3alpha is gone there too.
+        // etcd also serves the older name /v3beta, but no longer /v3alpha.
         routes.Map("/v3/{**path}", HandleAsync);
         routes.Map("/v3beta/{**path}", HandleAsync);
     }
 
-    /// <summary>Looks up what is served. To be called when every service is mapped, before the first request.</summary>
+    /// <summary>
+    /// Learns the endpoint of each gRPC method. Call it when every service is mapped, before the first request.
+    /// </summary>
     public void Bind(IEnumerable<Endpoint> served) =>
         endpoints = served
             .Where(endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>() is not null)
@@ -51,7 +54,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
             return;
         }
 
-        // The size of a value is bounded by JsonBody, and a body may hold many.
+        // Lift the server's limit on the whole body, which may hold many values. JsonBody limits the size of each.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
         {
             size.MaxRequestBodySize = null;
@@ -91,7 +94,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
         }
         catch (JsonBodyException exception)
         {
-            // grpc-gateway has no code for the first request of a stream of requests that cannot be read.
+            // grpc-gateway reports Unknown if the first request of a stream of requests cannot be read.
             StatusCode code =
                 method.IsClientStreaming && exception.Code == StatusCode.InvalidArgument
                     ? StatusCode.Unknown
@@ -121,12 +124,13 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
     {
         IMessage? message = await call.ReadAsync(context.RequestAborted);
 
-        // A message without the status that follows it is none.
+        // Read on to the end of the call. A message counts only if the status that follows it is OK.
         IMessage? end = message is null ? null : await call.ReadAsync(context.RequestAborted);
         Status status = call.Status;
         if (message is not null && end is null && status.StatusCode == StatusCode.OK)
         {
-            // The text is made at once. The message must not wait with it for a slow client.
+            // The JSON text is built before the first await. Drop the message, so that only the text waits for a slow
+            // client.
             Task written = GatewayResponse.WriteAsync(context.Response, message, context.RequestAborted);
             message = null;
             await written;
@@ -136,7 +140,8 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
             await GatewayResponse.WriteAsync(context.Response, status, context.RequestAborted);
         }
 
-        // Now, not when the service has ended too: behind a deadline that passed it may still be at work.
+        // Complete the response without waiting for the service, which may still be at work after a deadline has
+        // passed.
         await context.Response.CompleteAsync();
     }
 
@@ -153,7 +158,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
         }
         else if (!context.Response.HasStarted)
         {
-            // A stream without messages is a stream all the same: chunked.
+            // Start the response explicitly, so that a stream without messages is chunked like any other.
             GatewayResponse.Begin(context.Response, StatusCode.OK);
             await context.Response.StartAsync(context.RequestAborted);
         }
@@ -182,7 +187,8 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
     }
 
     /// <summary>
-    /// Requests, as the body brings them. The first that cannot be read ends them, as in etcd; the responses go on.
+    /// Passes the requests of the body to the call as they arrive. As in etcd, the first one that cannot be read ends
+    /// the requests, and the responses go on.
     /// </summary>
     private static async Task SendAllAsync(
         GatewayCall call,
@@ -200,13 +206,13 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
         }
         catch (Exception exception) when (exception is JsonBodyException or OperationCanceledException or IOException)
         {
-            // The stream's own end says the rest.
+            // Only the requests end here. The end of the response stream tells the client the outcome.
         }
 
         await call.EndRequestsAsync();
     }
 
-    /// <summary>gRPC's limit, in the words of etcd's.</summary>
+    /// <summary>Refuses a request that exceeds gRPC's limit for a message, with the text that etcd sends.</summary>
     private void RequireSize(int bytes)
     {
         if (bytes > limits.MaxMessageBytes)

@@ -9,10 +9,12 @@ using Google.Protobuf.Reflection;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// Messages as JSON, as grpc-gateway v1 writes them: names of the proto files, 64-bit integers as strings, bytes as
-/// base64, enums by name, no field that has its default, no space between tokens. Google's formatter would do but for
-/// the spaces; scripts compare bytes, so ours are etcd's.
+/// Writes protobuf messages as JSON exactly as grpc-gateway v1 does. Names are those of the proto files, 64-bit
+/// integers are strings, bytes are base64, and enums go by name. Fields with their default value are left out, and
+/// there is no space between tokens.
 /// </summary>
+/// <remarks>Google's formatter differs only in its spaces. It is not used, because scripts compare the bytes with
+/// etcd's.</remarks>
 internal static class JsonMessage
 {
     private static readonly JsonWriterOptions Options = new()

@@ -9,15 +9,16 @@ using Google.Protobuf.Reflection;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// JSON as a message, as grpc-gateway v1 reads it: names as in the proto files or in camel case, integers as numbers or
-/// strings, enums by name or number, null is absence, unknown names are skipped. What does not fit is refused with
-/// the code of etcd's gateway, but in other words.
+/// Parses JSON into a protobuf message as grpc-gateway v1 does. Names may be those of the proto files or in camel case,
+/// integers may be numbers or strings, and enums go by name or number. A null counts as absent, and unknown names are
+/// skipped. A request that does not fit is refused with the same code as in etcd's gateway, but with another text.
 /// </summary>
 internal static class JsonRequest
 {
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = JsonScanner.MaxDepth };
 
-    /// <exception cref="JsonBodyException">It is no such message.</exception>
+    /// <summary>Parses one JSON value as a message of this type.</summary>
+    /// <exception cref="JsonBodyException">The value is malformed, or does not fit the type.</exception>
     public static IMessage Read(ReadOnlyMemory<byte> json, MessageDescriptor type)
     {
         try
@@ -31,8 +32,8 @@ internal static class JsonRequest
         }
         catch (InvalidOperationException)
         {
-            // Text that is no Unicode: Go puts replacement characters there, and then means another key than the client
-            // did.
+            // Text that is not valid Unicode is refused. Go inserts replacement characters instead, and so uses another
+            // key than the client meant.
             throw JsonBodyException.Malformed("invalid UTF-8 in a JSON string");
         }
     }
@@ -111,17 +112,18 @@ internal static class JsonRequest
             : throw Mismatch(field, $"a whole number that fits {typeof(T).Name}");
     }
 
-    /// <summary>Null: it is no base64.</summary>
+    /// <summary>Decodes a base64 string as Go does, or returns null if it is not valid base64.</summary>
     private static ByteString? ReadBytes(JsonElement json)
     {
-        // Where nothing is escaped and no space is in it, .NET's decoder takes what Go's takes.
+        // If the string has no escape and no space, .NET's decoder accepts the same as Go's.
         ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(json);
         if (raw.IndexOfAny((byte)' ', (byte)'\\') < 0 && json.TryGetBytesFromBase64(out byte[]? bytes))
         {
             return UnsafeByteOperations.UnsafeWrap(bytes);
         }
 
-        // Both skip newlines. .NET's skips spaces and tabs as well, so it alone would take keys that etcd refuses.
+        // Both decoders skip newlines. .NET's also skips spaces and tabs, so without the check it would accept keys
+        // that etcd refuses.
         string text = json.GetString()!;
         bytes = new byte[text.Length / 4 * 3];
         return !text.AsSpan().ContainsAny(' ', '\t') && Convert.TryFromBase64String(text, bytes, out int length)

@@ -1,33 +1,38 @@
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// Finds the end of a request, byte by byte, so that a body may hold several and arrive in pieces. It knows strings and
-/// brackets, and leaves the syntax to the parser. Its counts are exact up to the first fault, where the parser stops.
-/// Utf8JsonReader cannot do this: it reads an unfinished string again for each piece that arrives.
+/// Finds the end of one JSON value, byte by byte, so that a body may hold several requests and arrive in pieces.
 /// </summary>
+/// <remarks>It knows only strings and brackets, and leaves the syntax to the parser. Its counts are exact up to the
+/// first syntax error, where the parser stops. Utf8JsonReader cannot do this job, because it reads an unfinished string
+/// again for each piece that arrives.</remarks>
 internal sealed class JsonScanner
 {
-    /// <summary>Arrays and objects inside each other. protobuf itself reads no deeper.</summary>
+    /// <summary>The max depth of nested arrays and objects. Protobuf itself reads no deeper.</summary>
     public const int MaxDepth = 100;
 
     private int depth;
     private bool isInString;
     private bool isEscaped;
 
-    // A request may be null, and only its length says where that ends.
+    // The letters of "null" that are still to come. A request may be just null, and only its length shows its end.
     private int lettersLeft;
 
-    // The last byte outside of strings that was no space.
+    // The last byte outside of strings that was not white space.
     private char previous;
 
-    /// <summary>How many values have begun: the one at the top, and those in it.</summary>
+    /// <summary>The number of values that have started so far, counting the outermost one and all inside it.</summary>
     public int Values { get; private set; }
 
-    /// <summary>True: the value ended with the last byte.</summary>
+    /// <summary>True if the value has ended with the last byte taken.</summary>
     public bool IsDone => Values > 0 && depth == 0 && !isInString && lettersLeft == 0;
 
-    /// <summary>Takes bytes up to the end of the value, and says how many. The first byte of a value is no space.</summary>
-    /// <exception cref="JsonBodyException">The value is nested too deeply, or no request begins so.</exception>
+    /// <summary>
+    /// Scans bytes up to the end of the value, and returns how many it has taken. The caller must skip the white space
+    /// before a value.
+    /// </summary>
+    /// <exception cref="JsonBodyException">The value is nested too deeply, or starts with a byte that no request starts
+    /// with.</exception>
     public int Take(ReadOnlySpan<byte> bytes)
     {
         int taken = 0;

@@ -4,8 +4,8 @@ using Microsoft.IdentityModel.Tokens;
 namespace Loom.AspNetCore.Etcd.Tokens;
 
 /// <summary>
-/// The HMAC of .NET, for the handler of tokens. The handler's own HMAC needs a secret as long as the hash. etcd accepts
-/// any secret, and a cluster that comes from etcd keeps its own.
+/// Lets the JWT handler sign and verify with .NET's HMAC. The handler's own HMAC needs a secret as long as the hash.
+/// But etcd accepts any secret, and a cluster that migrates from etcd keeps the one that it has.
 /// </summary>
 internal sealed class HmacSignatures(byte[] secret) : CryptoProviderFactory
 {

@@ -8,10 +8,11 @@ using Microsoft.IdentityModel.Tokens;
 namespace Loom.AspNetCore.Etcd.Tokens;
 
 /// <summary>
-/// Tokens of the kind <c>jwt</c>, as etcd's: a signed statement of the user's name, the auth revision at which the
-/// password was right, and when it ends. Each member with the key takes them, and none keeps them. The state still ends
-/// them (A3): with the user, the password, and authentication.
+/// Issues and verifies tokens of etcd's kind <c>jwt</c>. Such a token is a signed statement of the user's name, the
+/// auth revision at which the password was right, and the expiry.
 /// </summary>
+/// <remarks>Each member that has the key accepts the tokens, and none stores them. The replicated state can still end a
+/// token early: when its user is deleted, the password changes, or authentication is enabled anew (rule A3).</remarks>
 internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvider? time = null)
 {
     private readonly TimeProvider time = time ?? TimeProvider.System;
@@ -27,10 +28,14 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
         ValidateLifetime = false,
     };
 
-    /// <summary>The same tokens by the date of the cluster, so that one member's wrong date issues none for a year (T6).</summary>
+    /// <summary>
+    /// Returns an instance that uses the cluster's agreed date instead of the system clock, so that a member with a
+    /// wrong date cannot issue a token for a year (rule T6).
+    /// </summary>
     public SignedTokens By(TimeProvider cluster) => time == TimeProvider.System ? new(key, timeToLive, cluster) : this;
 
-    /// <exception cref="RpcException">Only the public key is here.</exception>
+    /// <summary>Throws if this member cannot issue tokens.</summary>
+    /// <exception cref="RpcException">The member has only the public key.</exception>
     public void RequireIssuer()
     {
         if (key.Signer is null)
@@ -53,7 +58,10 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
         return handler.CreateToken(claims.ToJsonString(), new SigningCredentials(key.Signer, key.Method));
     }
 
-    /// <summary>Whose token it is. Null: it is malformed, has another signature, or is not valid at this time.</summary>
+    /// <summary>
+    /// Returns the identity in a token, or null if the token is malformed, has a wrong signature, or is not valid at
+    /// this time.
+    /// </summary>
     [SuppressMessage(
         "ApiDesign",
         "RS0030",
@@ -82,7 +90,9 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
             : null;
     }
 
-    /// <summary>Null: the claim is no number.</summary>
+    /// <summary>
+    /// Returns a numeric claim, or <paramref name="absent"/> if it is missing, or null if it is not a number.
+    /// </summary>
     private static double? Number(JsonElement claims, string name, double? absent) =>
         !claims.TryGetProperty(name, out JsonElement claim) ? absent
         : claim.ValueKind == JsonValueKind.Number && claim.TryGetDouble(out double number) ? number

@@ -5,19 +5,29 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace Loom.AspNetCore.Etcd.Tokens;
 
-/// <summary>The keys of tokens, for one method of RFC 7518: those of etcd's <c>sign-method</c> that .NET has.</summary>
-/// <param name="Method">Its name, such as RS256. A token that names another method is refused.</param>
-/// <param name="Signer">Null: the private key is not here, so tokens can only be checked.</param>
-/// <param name="Verifier">Checks signatures.</param>
+/// <summary>
+/// The keys that sign and verify tokens with one algorithm of RFC 7518. The algorithms are those of etcd's
+/// <c>sign-method</c> that .NET supports.
+/// </summary>
+/// <param name="Method">The algorithm's name, such as RS256. A token that names another one is refused.</param>
+/// <param name="Signer">The key that signs, or null if this member has no private key and can only verify
+/// tokens.</param>
+/// <param name="Verifier">The key that verifies signatures.</param>
 internal sealed record TokenKey(string Method, SecurityKey? Signer, SecurityKey Verifier)
 {
     public static IReadOnlyList<string> Methods { get; } =
     [.. from kind in (string[])["RS", "PS", "ES", "HS"] from bits in (int[])[256, 384, 512] select kind + bits];
 
+    /// <summary>
+    /// Loads the keys for an algorithm from the content of their files, and checks that they belong together.
+    /// </summary>
     /// <param name="method">One of <see cref="Methods"/>.</param>
-    /// <param name="privateKey">The content of its file: PEM, or the secret itself for HMAC. Null: there is none.</param>
-    /// <param name="publicKey">PEM, a certificate too. Null: it follows from the private key.</param>
-    /// <exception cref="CryptographicException">A key is malformed, or does not fit the method or the other key.</exception>
+    /// <param name="privateKey">The private key in PEM, or the secret itself for HMAC. It is null if there is
+    /// none.</param>
+    /// <param name="publicKey">The public key or a certificate in PEM. If it is null, the private key verifies
+    /// too.</param>
+    /// <exception cref="CryptographicException">A key is malformed, or does not fit the method or the other
+    /// key.</exception>
     public static TokenKey Of(string method, byte[]? privateKey, string? publicKey)
     {
         if (method[0] == 'H')

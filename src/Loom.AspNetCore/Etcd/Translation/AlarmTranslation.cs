@@ -3,22 +3,23 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
-/// Alarms in etcd's words. etcd has one alarm for space, we have two (the state is at its quota; a member's disk is
-/// nearly full): both are shown as NOSPACE of their member, once, and disarming NOSPACE disarms both.
+/// Translates between Loom's alarms and etcd's. etcd has one alarm for space, and Loom has two: the state is at its
+/// quota, or a member's disk is nearly full. Both are shown as one NOSPACE of their member, and disarming NOSPACE
+/// disarms both.
 /// </summary>
 internal static class AlarmTranslation
 {
     /// <summary>
-    /// The type under which Loom's own command disarms LOSTWRITES. etcd has no such alarm, and its clients take each alarm
-    /// for a reason to stop. So no list shows it.
+    /// The alarm type with which Loom's own command disarms LOSTWRITES. No list shows it, because etcd has no such
+    /// alarm, and its clients take each alarm for a reason to stop.
     /// </summary>
     public const Wire.AlarmType LostWrites = (Wire.AlarmType)100;
 
-    /// <summary>All alarms that etcd's clients know, in a stable order.</summary>
+    /// <summary>Returns those of the alarms that etcd's clients know, in a stable order.</summary>
     public static IEnumerable<Wire.AlarmMember> All(IReadOnlyList<Alarm> alarms) =>
         alarms.Where(alarm => alarm.Kind != AlarmKind.LostWrites).Select(Of).Distinct();
 
-    /// <summary>Those of a type; NONE: all.</summary>
+    /// <summary>Returns the alarms of one type, or all of them if the type is NONE.</summary>
     public static IEnumerable<Wire.AlarmMember> Only(Wire.AlarmType type, IReadOnlyList<Alarm> alarms) =>
         All(alarms).Where(alarm => type == Wire.AlarmType.None || alarm.Alarm == type);
 
@@ -36,8 +37,8 @@ internal static class AlarmTranslation
         };
 
     /// <summary>
-    /// Which of ours an etcd alarm stands for; a call that names none or an unknown one disarms nothing, and cannot
-    /// raise it.
+    /// Returns the kinds of Loom's alarms that a call to raise or disarm this type acts on. NONE or an unknown type
+    /// disarms nothing. For raising it gives the invalid kind 0, so that it cannot be raised.
     /// </summary>
     public static IReadOnlyList<AlarmKind> Kinds(Wire.AlarmType type, bool raises) =>
         type switch

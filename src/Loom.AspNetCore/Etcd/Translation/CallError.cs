@@ -2,7 +2,10 @@ using Grpc.Core;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
-/// <summary>The store's error in the words of the method that was called: most have etcd's usual ones.</summary>
+/// <summary>
+/// Translates an error of the store as etcd would report it for the method that was called. Most methods use
+/// <see cref="EtcdError"/>, but locks, elections and some maintenance calls differ.
+/// </summary>
 internal static class CallError
 {
     public static RpcException From(string method, LoomException exception) =>

@@ -2,11 +2,10 @@ using Grpc.Core;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
-/// <summary>
-/// Errors of v3lock and v3election. In etcd these services are clients of their own server and hand its errors on as
-/// plain text, so everything is Unknown with etcd's text; clients compare it. Only what says that this member cannot
-/// respond now stays Unavailable: a client that hears that goes to another one, which etcd's cannot.
-/// </summary>
+/// <summary>Builds the errors of etcd's lock and election services.</summary>
+/// <remarks>In etcd these services are clients of their own server, and pass its errors on as plain text. So each error
+/// has the code Unknown and etcd's text, which clients compare. Loom makes one exception: an error that says that this
+/// member cannot respond now stays Unavailable, so that the client tries another member.</remarks>
 internal static class ClaimError
 {
     public const string NoLeader = "election: no leader";

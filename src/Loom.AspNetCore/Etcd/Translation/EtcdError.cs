@@ -4,11 +4,10 @@ using Loom.Client.Translation;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
-/// <summary>
-/// etcd's errors: code and exact text are its API (clients compare the text), so each is written once, here.
-/// The trailers carry our own words beside them: what happened, what is known of the write, what to do. <c>loom</c>
-/// prints those.
-/// </summary>
+/// <summary>Translates the store's errors into etcd's gRPC errors.</summary>
+/// <remarks>The code and the exact text of an error are part of etcd's API, because clients compare the text. So each
+/// is written once, here. The trailers also carry Loom's own message, which <c>loom</c> prints: what happened, what is
+/// known of the write, and what to do.</remarks>
 internal static class EtcdError
 {
     public const string CodeTrailer = CallMetadata.CodeTrailer;
@@ -40,7 +39,9 @@ internal static class EtcdError
     public const string PermissionDenied = "etcdserver: permission denied";
     public const string NoPasswordUser = "auth: authentication failed, password was given for no password user";
 
-    /// <summary>An error that the translation itself finds: nothing reached the store.</summary>
+    /// <summary>
+    /// Returns etcd's error for a request that is refused before it reaches the store, so that nothing was applied.
+    /// </summary>
     public static RpcException Refused(LoomErrorCode code)
     {
         (StatusCode status, string text) = Words(code);
@@ -48,8 +49,8 @@ internal static class EtcdError
     }
 
     /// <summary>
-    /// The reason for which a watch is canceled whose caller may not see it: Go's words for the whole error, because
-    /// etcd's are so. Null: it is of another kind.
+    /// Returns the cancel reason for a watch whose caller may not see its keys, or null if the error is of another
+    /// kind. As in etcd, the reason is Go's text for the whole gRPC error.
     /// </summary>
     public static string? DenialOf(LoomException exception)
     {
@@ -64,8 +65,8 @@ internal static class EtcdError
     }
 
     /// <summary>
-    /// Some calls of Maintenance report what the auth store says as it says it: to a client they are of an unknown
-    /// kind. Clients expect that.
+    /// Translates an error for those Maintenance calls for which etcd passes on the errors of its auth store
+    /// untranslated. Clients expect them with the code Unknown.
     /// </summary>
     public static RpcException FromUnmapped(LoomException exception) =>
         exception.Code switch
@@ -80,7 +81,8 @@ internal static class EtcdError
         new(new Status(StatusCode.Unknown, text), Trailers(exception.Code, exception.Outcome, exception.Message));
 
     /// <summary>
-    /// The store's error in etcd's words. An unknown outcome wins over every code: clients retry definite ones.
+    /// Returns etcd's error for an error of the store. If the outcome is unknown it is always "request timed out",
+    /// whatever the code, because clients would retry a write after a definite refusal.
     /// </summary>
     public static RpcException From(LoomException exception)
     {
@@ -99,7 +101,10 @@ internal static class EtcdError
         );
     }
 
-    /// <summary>What clients of etcd see; no text: the message of the exception.</summary>
+    /// <summary>
+    /// Returns the gRPC code and the text that etcd's clients see for an error code. An empty text means that the
+    /// exception's own message is sent.
+    /// </summary>
     internal static (StatusCode Status, string Text) Words(LoomErrorCode code) =>
         code switch
         {
@@ -151,7 +156,7 @@ internal static class EtcdError
             or LoomErrorCode.IndexNotBuilt
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),
 
-            // Of a newer version.
+            // This is a code of a newer version of Loom.
             _ => (StatusCode.Unknown, ""),
         };
 
@@ -199,7 +204,7 @@ internal static class EtcdError
             LoomErrorCode.InvalidToken => (StatusCode.Unauthenticated, "etcdserver: invalid auth token"),
             LoomErrorCode.NoPasswordUser => (StatusCode.Unknown, NoPasswordUser),
 
-            // etcd knows no bounds here: our own words.
+            // etcd has no such limits, so the exception's own message is sent.
             _ => (StatusCode.ResourceExhausted, ""),
         };
 

@@ -5,12 +5,10 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
-/// <summary>
-/// etcd's requests in the store's words. It checks the form of a request in etcd's order, so that a request with
-/// several faults gets etcd's response;
-/// everything that depends on state is the store's. Keys and values are not copied: the parser made them for this
-/// request alone.
-/// </summary>
+/// <summary>Converts etcd's protobuf requests into the store's operations.</summary>
+/// <remarks>It validates the form of a request in the same order as etcd, so that a request with several faults gets
+/// the same error. The store checks all that depends on its state. Keys and values are not copied, because the parser
+/// has made them for this request alone.</remarks>
 internal static class RequestTranslation
 {
     public static RangeQuery Range(Wire.RangeRequest request, long maxBytes = 0)
@@ -24,11 +22,11 @@ internal static class RequestTranslation
             request.SortTarget is < Wire.RangeRequest.Types.SortTarget.Key or > Wire.RangeRequest.Types.SortTarget.Value
         )
         {
-            // As etcd 3.6.
+            // etcd 3.6 refuses an unknown sort target too.
             throw EtcdError.Refused(LoomErrorCode.InvalidSort);
         }
 
-        // An unknown order sorts nothing in etcd, whatever the target: key order.
+        // With an unknown order etcd sorts nothing, whatever the target, so the result is in key order.
         bool known =
             request.SortOrder
             is >= Wire.RangeRequest.Types.SortOrder.None
@@ -103,7 +101,8 @@ internal static class RequestTranslation
     }
 
     /// <summary>
-    /// The limit counts the longest of the three lists; a nested transaction gets what its parent left.
+    /// Converts a transaction. <paramref name="maxOperations"/> limits the longest of its three lists (conditions,
+    /// success and failure), and a nested transaction may use what its parent has left of that limit.
     /// </summary>
     public static Transaction Txn(
         Wire.TxnRequest request,
@@ -137,7 +136,8 @@ internal static class RequestTranslation
     }
 
     /// <summary>
-    /// True when etcd would respond from the local replica: only serializable ranges in both branches.
+    /// Returns whether etcd would serve the transaction from the local replica, which it does if both branches have
+    /// only serializable ranges.
     /// </summary>
     public static bool IsSerializable(Wire.TxnRequest request) =>
         AllSerializable(request.Success) && AllSerializable(request.Failure);
@@ -174,7 +174,8 @@ internal static class RequestTranslation
                         Txn(operation.RequestTxn, maxOperations, isLoomClient: isLoomClient)
                     ),
 
-                    // An operation that is none: etcd says "key not found". Loom's own client gives it a meaning.
+                    // For an empty operation etcd says "key not found". Loom's own client uses it for a
+                    // ConflictOperation.
                     _ => isLoomClient ? new ConflictOperation() : throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
                 }
             );
@@ -203,8 +204,9 @@ internal static class RequestTranslation
     }
 
     /// <summary>
-    /// Null for a compare that always holds. etcd takes a missing or mismatched operand as zero, an unknown result as
-    /// "holds" (but a value compare needs its key), and an unknown target as a comparison that finds equality.
+    /// Converts a condition, or returns null if it always holds. It copies etcd's treatment of odd conditions: a
+    /// missing or mismatched operand is zero, an unknown result holds (though comparing a value still needs the key to
+    /// exist), and an unknown target compares as equal.
     /// </summary>
     private static Compare? Translate(Wire.Compare compare)
     {

@@ -5,7 +5,8 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
-/// The store's responses in etcd's words. Bytes are wrapped, not copied: the store never changes a value it handed out.
+/// Converts the store's results into etcd's protobuf responses. Bytes are wrapped and not copied, because the store
+/// never changes a value that it has handed out.
 /// </summary>
 internal static class ResponseTranslation
 {
@@ -52,8 +53,9 @@ internal static class ResponseTranslation
     }
 
     /// <summary>
-    /// Inside, each operation's header holds only the revision, and a nested transaction's holds nothing.
-    /// The response to Loom.Client has no header, and its nested transactions have their revisions.
+    /// Converts the result of a transaction. For etcd's clients, each operation's header holds only the revision, and a
+    /// nested transaction's header is empty. For Loom.Client, <paramref name="header"/> is null, and nested
+    /// transactions have their revisions.
     /// </summary>
     public static Wire.TxnResponse Txn(Wire.TxnRequest request, TransactionResult result, Wire.ResponseHeader? header)
     {
@@ -100,9 +102,10 @@ internal static class ResponseTranslation
     }
 
     /// <summary>
-    /// The node's own retry met its first application: what was read is gone (P2). Plain puts return nothing but the
-    /// revision, so their response is whole;
-    /// anything that read would be an invention, so the client gets the code of an unknown outcome and asks again.
+    /// Fills the response of a transaction that the node itself has retried, and that had been applied by the first
+    /// attempt. What that attempt read is lost (rule P2). Plain puts return only the revision, so their response is
+    /// complete. For any other operation the result would have to be invented, so the client gets the error of an
+    /// unknown outcome and asks again.
     /// </summary>
     private static void FillDeduplicated(
         Wire.TxnResponse response,

@@ -3,12 +3,14 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
-/// <summary>Watches in etcd's words and in the store's.</summary>
+/// <summary>
+/// Converts etcd's watch requests into the store's queries, and the store's events into etcd's responses.
+/// </summary>
 internal static class WatchTranslation
 {
     private static readonly ByteString Zero = ByteString.CopyFrom(0);
 
-    /// <summary>An empty key is the smallest there is.</summary>
+    /// <summary>Converts a request to create a watch. An empty key stands for the smallest possible key.</summary>
     public static WatchQuery Query(Wire.WatchCreateRequest request) =>
         new(new KeyRange((request.Key.IsEmpty ? Zero : request.Key).Memory, request.RangeEnd.Memory))
         {
@@ -19,7 +21,9 @@ internal static class WatchTranslation
             IncludeProgress = request.ProgressNotify,
         };
 
-    /// <summary>No key can be in the range. (An end of one zero byte is no end.)</summary>
+    /// <summary>
+    /// Returns whether no key can be in the request's range. An end of one zero byte means that the range has no end.
+    /// </summary>
     public static bool IsEmpty(Wire.WatchCreateRequest request)
     {
         ReadOnlySpan<byte> end = request.RangeEnd.Span;
@@ -27,7 +31,9 @@ internal static class WatchTranslation
         return isBounded && (request.Key.IsEmpty ? Zero : request.Key).Span.SequenceCompareTo(end) >= 0;
     }
 
-    /// <summary>Where the events of the revision end that begins at <paramref name="from"/>.</summary>
+    /// <summary>
+    /// Returns the index after the last event that has the same revision as the event at <paramref name="from"/>.
+    /// </summary>
     public static int EndOfRevision(IReadOnlyList<WatchEvent> events, int from)
     {
         int end = from + 1;
@@ -49,8 +55,8 @@ internal static class WatchTranslation
     }
 
     /// <summary>
-    /// Cuts a response that is larger than a message may be into parts with <c>fragment</c> set on all but the last; an
-    /// event is never cut, and one that is too large goes alone.
+    /// Splits a response that exceeds the message limit into parts, with <c>fragment</c> set on all but the last. An
+    /// event is never split, so one that is too large goes alone.
     /// </summary>
     public static IEnumerable<Wire.WatchResponse> Fragments(Wire.WatchResponse response, int maxBytes)
     {
@@ -86,7 +92,7 @@ internal static class WatchTranslation
         }
     }
 
-    /// <summary>Of a delete etcd says the key and the revision, and nothing else.</summary>
+    /// <summary>Converts one event. As in etcd, the pair of a delete has only the key and the revision.</summary>
     public static Wire.Event Event(WatchEvent change)
     {
         Wire.Event said = change.Kind switch

@@ -5,7 +5,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom backup</c>. Only <c>save</c> calls a member.</summary>
+/// <summary>Defines <c>loom backup</c> and its subcommands. Only <c>save</c> calls a member.</summary>
 internal static class BackupCommands
 {
     public static Command Create(CommandLineOptions common) =>

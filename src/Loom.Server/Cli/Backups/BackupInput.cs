@@ -1,8 +1,9 @@
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>
-/// A backup as a file or an object that can be read twice: a restore verifies all of it before it writes. What comes from a pipe is
-/// copied as it is into a private temporary folder, which is removed with this.
+/// Provides a backup as a file or an S3 object that can be read twice, because a restore verifies all of it before it
+/// writes. A backup from a pipe is copied unchanged into a private temporary folder, which <see cref="Dispose"/>
+/// deletes.
 /// </summary>
 internal sealed class BackupInput((LoomBackupStorage Storage, string Name) place, DirectoryInfo? temporary)
     : IDisposable
@@ -11,9 +12,10 @@ internal sealed class BackupInput((LoomBackupStorage Storage, string Name) place
 
     public string Name => place.Name;
 
+    /// <summary>Opens the backup that the user has named, and copies it first if it is a pipe.</summary>
     /// <param name="name">A file, a URL, a pipe, or - for standard input.</param>
-    /// <param name="session">Has standard input.</param>
-    /// <exception cref="CommandException">It cannot be read, or the temporary folder has no space.</exception>
+    /// <param name="session">The session, which supplies standard input.</param>
+    /// <exception cref="CommandException">The backup cannot be read, or the temporary folder has no space.</exception>
     public static Task<BackupInput> OpenAsync(string name, CommandSession session) =>
         LocalFiles.RunAsync(async () =>
         {
@@ -42,7 +44,7 @@ internal sealed class BackupInput((LoomBackupStorage Storage, string Name) place
         {
             await using FileStream copy = File.Create(input.Name);
 
-            // A read of a silent pipe cannot be cancelled.
+            // A read of a silent pipe cannot be cancelled, so we cancel our wait for it instead.
             await pipe.CopyToAsync(copy, cancellationToken).WaitAsync(cancellationToken);
             return input;
         }

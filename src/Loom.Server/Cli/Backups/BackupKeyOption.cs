@@ -2,7 +2,10 @@ using System.CommandLine;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>--backup-key-file</c>. A key is never an argument: other users of the machine can read arguments.</summary>
+/// <summary>
+/// The option <c>--backup-key-file</c>. The key itself is never an argument, because other users of the machine can
+/// read the arguments of a process.
+/// </summary>
 internal sealed class BackupKeyOption
 {
     private const string Variable = "LOOM_BACKUP_KEY_FILE";
@@ -15,13 +18,19 @@ internal sealed class BackupKeyOption
         command.Options.Add(option);
     }
 
-    /// <summary>Null: neither the option nor its variable is given. An empty option is refused: a variable that is not set must not switch encryption off.</summary>
+    /// <summary>
+    /// Returns the path of the key file, or null if neither the option nor its variable is given. An empty option is
+    /// refused, so that an unset variable in a script does not turn encryption off.
+    /// </summary>
     public string? Path(ParseResult parsed, CommandSession session) =>
         parsed.GetValue(option) is var path and not ""
             ? path ?? Shell.ContextChoice.Text(session.Context.Environment[Variable])
             : throw CommandException.Usage("--backup-key-file is empty", "name a key file");
 
-    /// <summary>Null: the option is not given. Call it inside <see cref="LocalFiles"/>, which explains its failures.</summary>
+    /// <summary>
+    /// Loads the keys, or returns null if no key file is named. Call it inside <see cref="LocalFiles"/>, which explains
+    /// its failures.
+    /// </summary>
     public LoomBackupKeys? Load(ParseResult parsed, CommandSession session) =>
         Path(parsed, session) is { } path ? LoomBackupKeys.Load(path) : null;
 }

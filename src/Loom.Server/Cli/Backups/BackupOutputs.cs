@@ -3,6 +3,7 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Backups;
 
+/// <summary>The JSON output for a backup that was saved or tested.</summary>
 internal readonly struct BackupOutput(LoomBackupReport report) : IJsonOutput
 {
     public string File => report.Path;
@@ -20,9 +21,13 @@ internal readonly struct BackupOutput(LoomBackupReport report) : IJsonOutput
     public string MemberId => $"{report.Source.Value:x}";
 }
 
+/// <summary>The JSON output of <c>loom backup key</c>.</summary>
 internal sealed record BackupKeyOutput(string File, string KeyId, IEnumerable<string> OlderKeyIds) : IJsonOutput;
 
-/// <summary>Only the name of a scheduled backup tells its member.</summary>
+/// <summary>
+/// One backup in the JSON output of <c>loom backup list</c>. The member is known only for a scheduled backup, whose
+/// file name includes it.
+/// </summary>
 internal sealed record BackupFileOutput(
     string File,
     string Time,
@@ -34,6 +39,7 @@ internal sealed record BackupFileOutput(
     long? Keys
 ) : IJsonOutput;
 
+/// <summary>The JSON output for a data directory that was restored.</summary>
 internal readonly struct RestoreOutput(LoomRestoreReport report, bool dry) : IJsonOutput
 {
     public bool DryRun => dry;

@@ -3,16 +3,16 @@ using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary>Turns the argument of a command into a storage and a name: it is a path, or a URL of S3.</summary>
+/// <summary>Turns a command's argument, which is a path or an S3 URL, into a backup storage and a name in it.</summary>
 internal static class BackupPlace
 {
     public static bool IsUrl(string text) => text.StartsWith(S3Url.Scheme, StringComparison.Ordinal);
 
-    /// <summary>A folder, or a prefix.</summary>
+    /// <summary>Returns the storage for a folder or an S3 prefix, which holds many backups.</summary>
     public static LoomBackupStorage OfMany(string text) =>
         IsUrl(text) ? Parsed(() => new LoomS3Storage(text)) : new BackupFolder(text);
 
-    /// <summary>A file, or an object.</summary>
+    /// <summary>Returns the storage and the name of one backup, which is a file or an S3 object.</summary>
     public static (LoomBackupStorage Storage, string Name) OfOne(string text) =>
         !IsUrl(text) ? (BackupFolder.Anywhere, text)
         : Parsed(() => LoomS3Storage.OfObject(text)) is (var storage, { Length: > 0 } name) ? (storage, name)
@@ -21,7 +21,10 @@ internal static class BackupPlace
             "write s3://BUCKET/PREFIX/NAME; loom backup list shows the names"
         );
 
-    /// <summary>The newest backup, if the text names a folder or a prefix. Else the text.</summary>
+    /// <summary>
+    /// Returns the path of the newest backup if the text names a folder or an S3 prefix, and otherwise the text itself.
+    /// <c>Doubt</c> is a warning about that choice, or null.
+    /// </summary>
     public static async Task<(string Path, string? Doubt)> NewestAsync(
         string text,
         LoomBackupKeys? keys,

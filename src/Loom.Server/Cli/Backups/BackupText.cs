@@ -3,7 +3,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary>What is told of a verified backup.</summary>
+/// <summary>Prints the facts of a verified backup.</summary>
 internal static class BackupText
 {
     public static void Write(DataWriter data, LoomBackupReport report)
@@ -21,7 +21,10 @@ internal static class BackupText
         );
     }
 
-    /// <summary>Gives the exit code. A script that reads only one field of the output must still hear of it.</summary>
+    /// <summary>
+    /// Warns if the backup has keys without a value, and returns the exit code. The code carries the warning too, so
+    /// that a script that reads only one field of the output still notices.
+    /// </summary>
     public static int WarnOfLostValues(LoomBackupReport report, CommandSession session)
     {
         if (report.LostValueCount == 0)

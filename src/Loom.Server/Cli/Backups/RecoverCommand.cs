@@ -6,8 +6,8 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>
-/// <c>loom recover</c>: when no quorum is left, says which of the surviving data directories holds most, and makes a new
-/// cluster of it when it is asked to. It changes none of these directories.
+/// Runs <c>loom recover</c>, for a cluster that has lost its quorum. It says which of the surviving data directories
+/// holds the most, and on request creates a new cluster from that one. It changes none of those directories.
 /// </summary>
 internal sealed class RecoverCommand
 {
@@ -118,7 +118,10 @@ internal sealed class RecoverCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>Those of this machine first: of two that are equal the first one is chosen.</summary>
+    /// <summary>
+    /// Examines the local directories, and reads the reports of remote ones. The local ones come first, because of two
+    /// equal directories the first is chosen.
+    /// </summary>
     private static List<LoomSurvivor> Read(
         string[] directories,
         IEnumerable<string> reports,
@@ -130,8 +133,9 @@ internal sealed class RecoverCommand
         ];
 
     /// <summary>
-    /// The member as its cluster knew it, alone. So it is served with the options that it always had: old members are
-    /// refused by the id of their cluster.
+    /// Returns the default options for the new cluster: one member, with the name, token and peer URLs that it had in
+    /// the old cluster. The member can thus start with its usual options. Old members are still refused, by the id of
+    /// their cluster.
     /// </summary>
     private static Dictionary<string, string> Defaults(LoomSurvivor best, string? name)
     {
@@ -150,7 +154,7 @@ internal sealed class RecoverCommand
         return defaults;
     }
 
-    /// <summary>What every member of the new cluster must be restored with.</summary>
+    /// <summary>Returns the flags with which every member of the new cluster must be restored.</summary>
     private string SameFor(ParseResult parsed, LoomOptions options) =>
         string.Concat(
             $" --initial-cluster {member.Given(parsed, "initial-cluster")} --initial-cluster-token {options.ClusterToken}",

@@ -1,14 +1,15 @@
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>
-/// What an operator has to do before a new cluster may begin (<see cref="LoomRecoveryPlan.Obstacle"/>).
+/// Tells the operator what to do before a new cluster may start (<see cref="LoomRecoveryPlan.Obstacle"/>).
 /// </summary>
-/// <param name="Survivors">What was examined.</param>
-/// <param name="Plan">What follows from it.</param>
-/// <param name="Paths">The directories and reports as they were given.</param>
-/// <param name="Lost">Names of the members that are lost for good.</param>
-/// <param name="AcceptedRisk">Why a damaged directory may do; null: it may not.</param>
-/// <param name="IsLocal">The best directory is on this machine.</param>
+/// <param name="Survivors">The data directories that were examined.</param>
+/// <param name="Plan">The recovery plan that follows from them.</param>
+/// <param name="Paths">The directories and reports, as the user named them.</param>
+/// <param name="Lost">The names of the members that are lost for good.</param>
+/// <param name="AcceptedRisk">The operator's reason for accepting a damaged directory, or null if none is
+/// accepted.</param>
+/// <param name="IsLocal">Whether the best directory is on this machine.</param>
 internal sealed record RecoverSteps(
     IReadOnlyList<LoomSurvivor> Survivors,
     LoomRecoveryPlan Plan,
@@ -26,7 +27,9 @@ internal sealed record RecoverSteps(
 
     private bool MayJoinMore => Reports.Any() || Survivors.Count == 1 || Plan.NotExamined.Count > 0;
 
-    /// <summary>Only what has not been tried.</summary>
+    /// <summary>
+    /// The advice for when directories are damaged. It names only what the operator has not tried yet.
+    /// </summary>
     private string Accept =>
         !string.IsNullOrWhiteSpace(AcceptedRisk) || !Survivors.Any(one => one.HasState)
             ? (MayJoinMore ? Join : Observer)
@@ -34,7 +37,7 @@ internal sealed record RecoverSteps(
             ? $"{Join}. Without them, accept a damaged directory with --accept-risk REASON"
         : "accept a damaged directory with --accept-risk REASON";
 
-    /// <summary>What to do next.</summary>
+    /// <summary>The sentence that tells the operator what to do next.</summary>
     public string Next =>
         Plan.Obstacle switch
         {
@@ -45,7 +48,7 @@ internal sealed record RecoverSteps(
             _ => $"Next, {There}",
         };
 
-    /// <summary>Members of which there is a directory that is not in order.</summary>
+    /// <summary>The members whose directory was examined and is not in order.</summary>
     private string[] Damaged => [.. Plan.Open.Except(Plan.NotExamined)];
 
     private string[] Unknown => [.. Plan.Open.Intersect(Plan.NotExamined)];
@@ -62,19 +65,22 @@ internal sealed record RecoverSteps(
                 : Accept
         ) + $". Name those that are lost for good: --lost {string.Join(',', Lost.Union(Plan.Open))}";
 
-    /// <summary>What has been said already, and must be said again.</summary>
+    /// <summary>The flags that the operator has already given, and must repeat in the next command.</summary>
     private string Given =>
         (Lost.Length == 0 ? "" : $" --lost {string.Join(',', Lost)}")
         + (string.IsNullOrWhiteSpace(AcceptedRisk) ? "" : $" --accept-risk '{AcceptedRisk}'");
 
-    /// <summary>The machine of the best directory needs the reports, too: it knows nothing of the others.</summary>
+    /// <summary>
+    /// The command to run on the machine of the best directory. It includes the reports, because that machine knows
+    /// nothing of the other directories.
+    /// </summary>
     private string There =>
         $"on {Plan.Best!.Machine}: loom recover {string.Join(' ', Reports.Prepend(Plan.Best.Path))}{Given} --data-dir NEW";
 
     private IEnumerable<string> Reports =>
         Paths.Where(path => !Directory.Exists(path)).Select(path => Path.GetFileName(path));
 
-    /// <summary>Why no cluster may begin here; null: it may.</summary>
+    /// <summary>The error that says why no new cluster may be created here, or null if one may.</summary>
     public CommandException? Refusal =>
         Plan.Obstacle switch
         {

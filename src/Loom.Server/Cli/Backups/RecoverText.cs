@@ -5,12 +5,15 @@ using Loom.Server.Cli.Shell;
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>
-/// What <c>loom recover</c> says of the surviving directories: for an operator who has to decide, at night, from which
-/// of them to go on.
+/// Prints what <c>loom recover</c> has found in the surviving directories, for an operator who must decide, perhaps at
+/// night, from which one to continue.
 /// </summary>
 internal static class RecoverText
 {
-    /// <summary>A copy from its member's last run looks like the directory of a member that was cut off.</summary>
+    /// <summary>
+    /// The caveat about copies of a directory. A copy from its member's last run looks like the directory of a member
+    /// that was cut off, so we cannot always detect it.
+    /// </summary>
     private const string NoCopies =
         "one of these directories is an earlier copy, such as a disk snapshot. Not every copy is noticed: leave it out";
 
@@ -30,7 +33,10 @@ internal static class RecoverText
         Conclude(data, survivors, plan);
     }
 
-    /// <summary>What was made, behind the plan that is printed already. In JSON both are one object.</summary>
+    /// <summary>
+    /// Prints the directory that was created, after the plan that has been printed already. In JSON, this prints the
+    /// plan too, because both are one object.
+    /// </summary>
     public static void WriteMade(
         DataWriter data,
         IReadOnlyList<LoomSurvivor> survivors,
@@ -47,7 +53,9 @@ internal static class RecoverText
         data.Json(RecoverOutput.Of(survivors, plan), new RestoreOutput(made, dry: false));
     }
 
-    /// <summary>Members of which a directory is there that is in order.</summary>
+    /// <summary>
+    /// Returns, as a phrase, the names of the members that have an undamaged directory among the survivors.
+    /// </summary>
     public static string Sound(IEnumerable<LoomSurvivor> survivors) =>
         Join(
             survivors
@@ -144,7 +152,7 @@ internal static class RecoverText
             ? "the end of the log cannot be read"
             : $"{Join(plan.Missing, "")} could acknowledge them without these directories";
 
-    /// <summary>Names in a sentence.</summary>
+    /// <summary>Joins names as "a, b and c". Returns <paramref name="none"/> if there are no names.</summary>
     public static string Join(IEnumerable<string> names, string none)
     {
         string[] all = [.. names];
@@ -156,7 +164,7 @@ internal static class RecoverText
         };
     }
 
-    /// <summary>The entry of a member in a list of members, as <c>--initial-cluster</c> takes it.</summary>
+    /// <summary>Returns a member's entry in a list of members, in the format of <c>--initial-cluster</c>.</summary>
     public static string ListEntry(string name, Member member) =>
         string.Join(
             ',',

@@ -5,6 +5,7 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Backups;
 
+/// <summary>The JSON output of <c>loom verify</c>.</summary>
 internal sealed record VerifyOutput(
     string Directory,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Name,
@@ -35,12 +36,14 @@ internal sealed record VerifyOutput(
         );
 }
 
+/// <summary>The Raft log in the JSON output of <c>loom verify</c>.</summary>
 internal sealed record LogOutput(int Segments, long Bytes, long BaseIndex, long LastIndex, long CommitHint, long Term)
 {
     public static LogOutput Of(RaftLogReport log) =>
         new(log.Segments, log.Bytes, log.BaseIndex, log.LastIndex, log.CommitHint, log.Term);
 }
 
+/// <summary>One checkpoint in the JSON output of <c>loom verify</c>.</summary>
 internal readonly struct CheckpointOutput(CheckpointReport report)
 {
     public string File => report.File;
@@ -57,7 +60,9 @@ internal readonly struct CheckpointOutput(CheckpointReport report)
     public string? Damage => report.Damage;
 }
 
-/// <summary><see cref="SurvivorJson"/> reads the directories back on another machine.</summary>
+/// <summary>
+/// The JSON output of <c>loom recover</c>. <see cref="SurvivorJson"/> reads its directories back on another machine.
+/// </summary>
 internal sealed record RecoverOutput(
     JsonElement Directories,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Best,

@@ -6,7 +6,9 @@ using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom backup restore FILE</c>: the data directory of a member of a new cluster.</summary>
+/// <summary>
+/// Defines <c>loom backup restore FILE</c>, which creates the data directory for a member of a new cluster.
+/// </summary>
 internal static class RestoreCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -85,7 +87,10 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Only a warning: that cluster may be the one that the other members have just formed of this backup.</summary>
+    /// <summary>
+    /// Warns if a backup beside this one shows that another cluster has already reached the restored revision. It is
+    /// only a warning, because that cluster may be the one that the other members have just formed from this backup.
+    /// </summary>
     private static async Task WarnOfLaterClusterAsync(
         CommandSession session,
         BackupInput input,
@@ -115,7 +120,7 @@ internal static class RestoreCommand
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // The caller may read the one file, and not its folder.
+            // The caller may have the right to read this one file, but not its folder.
         }
     }
 

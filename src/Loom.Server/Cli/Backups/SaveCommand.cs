@@ -4,7 +4,10 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom backup save FILE</c>: a member's state into a file, which is verified before it gets its name.</summary>
+/// <summary>
+/// Defines <c>loom backup save FILE</c>, which writes a member's state to a file. The file gets its name only after it
+/// has been verified.
+/// </summary>
 internal static class SaveCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -40,7 +43,10 @@ internal static class SaveCommand
         });
     }
 
-    /// <summary>A script that saves the backups of an emptied cluster must not go on as if all were well.</summary>
+    /// <summary>
+    /// Returns the exit code, which is a warning if the backup has no keys or lacks values. A script that saves the
+    /// backups of an emptied cluster must not go on as if all were well.
+    /// </summary>
     private static int ExitOf(LoomBackupReport report, CommandSession session)
     {
         if (report.KeyCount > 0)

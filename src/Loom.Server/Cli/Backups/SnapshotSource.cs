@@ -6,14 +6,18 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary>
-/// The bytes of a member's Maintenance.Snapshot, as a stream that asks for it when it is first read. Before that a
-/// linearizable read on the same member: then everything that was acknowledged until now is in it. Without a quorum the
-/// backup is taken all the same, with a note: it may be the only one there will be.
-/// </summary>
+/// <summary>A stream of the bytes of a member's <c>Maintenance.Snapshot</c>. The first read starts the call.</summary>
+/// <remarks>
+/// Before the call, it makes a linearizable read on the same member, so that the backup holds every write that was
+/// acknowledged until now. Without a quorum the backup is still taken, with a note, because it may be the only one
+/// there will be.
+/// </remarks>
 internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
 {
-    /// <summary>A member ends a stream that is not read for its response timeout, a minute by default.</summary>
+    /// <summary>
+    /// If the stream fails after a pause this long, we blame the backup's target. A member ends a stream that is not
+    /// read for its response timeout, which is a minute by default.
+    /// </summary>
     private const int LongPauseMilliseconds = 30_000;
 
     private ResponseStream<SnapshotResponse>? call;
@@ -96,7 +100,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         }
         catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.NotInitialized))
         {
-            // The call for the backup says that too.
+            // The call for the backup will report this error too.
         }
         catch (CommandException exception) when (exception.ExitCode == ExitCode.NoQuorum)
         {

@@ -6,7 +6,7 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>
-/// Examined directories as JSON: written on one machine, and read on another, where they are compared. Ids are
+/// Writes examined data directories as JSON on one machine, and reads them on another, where they are compared. Ids are
 /// hexadecimal, as everywhere.
 /// </summary>
 internal static partial class SurvivorJson
@@ -16,7 +16,8 @@ internal static partial class SurvivorJson
     public static JsonElement Of(IReadOnlyList<LoomSurvivor> survivors) =>
         JsonSerializer.SerializeToElement(survivors, Survivors.Default.IReadOnlyListLoomSurvivor);
 
-    /// <exception cref="CommandException">The file is no such report.</exception>
+    /// <summary>Reads the directories from a file with the output of <c>loom recover -o json</c>.</summary>
+    /// <exception cref="CommandException">The file is not such a report.</exception>
     public static IReadOnlyList<LoomSurvivor> Read(string path)
     {
         try
@@ -42,8 +43,8 @@ internal static partial class SurvivorJson
     }
 
     /// <summary>
-    /// Made when loom is built: the native node has no reflection to find properties by. One that a report lacks gets
-    /// the zero of its type, whatever the record says.
+    /// The serializer, which is generated at build time because the native node cannot find properties by reflection. A
+    /// property that a report lacks gets the zero value of its type, whatever default the record declares.
     /// </summary>
     [JsonSourceGenerationOptions(
         PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

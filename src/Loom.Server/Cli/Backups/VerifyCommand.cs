@@ -5,7 +5,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom verify DIR</c>: checks every checksum of a data directory, and changes nothing.</summary>
+/// <summary>
+/// Defines <c>loom verify DIR</c>, which checks every checksum of a data directory, and changes nothing.
+/// </summary>
 internal static class VerifyCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -24,7 +26,7 @@ internal static class VerifyCommand
             return Directory.Exists(name)
                 ? LocalFiles.RunAsync(() => VerifyDirectory(name, session.Data))
                 : throw CommandException.Failure(
-                    // A URL may hold a password.
+                    // Do not print a URL, because it may hold a password.
                     BackupPlace.IsUrl(name)
                         ? "a URL is no data directory"
                         : $"there is no directory {name}",

@@ -4,7 +4,10 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>Turns an error of Loom.Client into an exit code and a sentence. The client has decided the outcome of a write.</summary>
+/// <summary>
+/// Turns an error of Loom.Client into an exit code and a sentence. It relies on the client's decision about whether a
+/// write was applied.
+/// </summary>
 internal static class CallFailure
 {
     public static CommandException Translate(LoomException error, bool write, string endpoint)
@@ -52,9 +55,10 @@ internal static class CallFailure
         };
     }
 
-    /// <param name="error">Nothing was applied.</param>
-    /// <param name="write">The message must say so.</param>
-    /// <param name="hasFix">The message says what to do.</param>
+    /// <summary>Translates an error that the store has reported with a code.</summary>
+    /// <param name="error">The error of a call that applied nothing.</param>
+    /// <param name="write">Whether the call was a write. The message must then say that it was not applied.</param>
+    /// <param name="hasFix">Whether the error's message already says what to do.</param>
     private static CommandException OfStore(LoomException error, bool write, bool hasFix)
     {
         int exitCode = error.Code switch
@@ -90,7 +94,7 @@ internal static class CallFailure
             );
     }
 
-    /// <summary>The store's own messages may say the outcome already.</summary>
+    /// <summary>Appends the outcome of the write to a message, unless the store's message states it already.</summary>
     private static string WithOutcome(string text, string outcome) =>
         text.Contains("Outcome of this write", StringComparison.Ordinal)
         || text.Contains("Nothing was applied", StringComparison.Ordinal)

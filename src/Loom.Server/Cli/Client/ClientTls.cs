@@ -3,18 +3,20 @@ using Loom.Platform.Tls;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>
-/// TLS of the command line as a client, with etcdctl's options. Any of them makes "host:port" mean https, as etcdctl
-/// reads it; without any, a https endpoint is checked against the machine's CAs.
-/// </summary>
-/// <param name="Handshakes">Made once, because a file may be a pipe.</param>
-/// <param name="IsAsked">An endpoint without a scheme is https.</param>
+/// <summary>The TLS settings with which a command calls a member, built from the same options as etcdctl's.</summary>
+/// <remarks>
+/// As in etcdctl, any TLS option makes "host:port" mean https. Without any, an https endpoint is verified against the
+/// machine's CAs.
+/// </remarks>
+/// <param name="Handshakes">The loaded certificates. They are read only once, because a file may be a pipe.</param>
+/// <param name="IsAsked">Whether a TLS option was given, so that an endpoint without a scheme is https.</param>
 internal sealed record ClientTls(ClientHandshakes Handshakes, bool IsAsked)
 {
-    /// <param name="cacert">Empty: the machine's.</param>
-    /// <param name="cert">Empty: none is shown.</param>
-    /// <param name="key">Its key.</param>
-    /// <param name="skipVerify">Take any certificate.</param>
+    /// <summary>Loads the files that the TLS options name.</summary>
+    /// <param name="cacert">The CA file, or empty to trust the machine's CAs.</param>
+    /// <param name="cert">The client's certificate file, or empty to present none.</param>
+    /// <param name="key">The private key of that certificate.</param>
+    /// <param name="skipVerify">Whether to accept any certificate of the server.</param>
     /// <exception cref="CommandException">A file cannot be used.</exception>
     public static ClientTls Of(string cacert, string cert, string key, bool skipVerify)
     {

@@ -6,13 +6,14 @@ using Loom.Client.Translation;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>
-/// Loom.Client for one command, with its errors in the words of the command line. It calls only the endpoints that the
-/// user has named. It reports a failure at once, until the command calls <see cref="KeepTryingAsync"/>.
-/// </summary>
+/// <summary>Wraps Loom.Client for one command, and translates its errors into those of the command line.</summary>
+/// <remarks>
+/// It calls only the endpoints that the user has named. It reports a failure at once, unless the command has called
+/// <see cref="KeepTryingAsync"/>.
+/// </remarks>
 internal sealed class CommandClient : IAsyncDisposable
 {
-    /// <summary>How long a command that runs for long looks for a member, unless the user says otherwise.</summary>
+    /// <summary>How long a long-running command looks for a member, unless the user says otherwise.</summary>
     public static readonly TimeSpan DefaultRetryFor = TimeSpan.FromMinutes(5);
 
     private readonly ClientCore core;
@@ -40,7 +41,7 @@ internal sealed class CommandClient : IAsyncDisposable
         store = new LoomClient(new CallerCalls(core, credentials, isView: false));
     }
 
-    /// <summary>As the user wrote them.</summary>
+    /// <summary>The endpoints, as the user wrote them.</summary>
     public IReadOnlyList<string> Endpoints { get; }
 
     public ClientTls Tls { get; }
@@ -51,10 +52,13 @@ internal sealed class CommandClient : IAsyncDisposable
     /// <summary>The endpoint that was called last.</summary>
     public string? LastEndpoint { get; private set; }
 
-    /// <summary>Why the last search has found no server. Null: there is one, or the first search is under way.</summary>
+    /// <summary>
+    /// The reason why the last search found no server. It is null if there is a server, or the first search is still
+    /// running.
+    /// </summary>
     public LoomException? NoServer => core.Servers is { Server: null } servers ? servers.Failure : null;
 
-    /// <summary>A client of the same user for other endpoints. The caller disposes of it.</summary>
+    /// <summary>Creates a client of the same user for other endpoints. The caller disposes of it.</summary>
     public CommandClient At(
         IReadOnlyList<string> endpoints,
         TimeSpan? timeout = null,
@@ -62,8 +66,8 @@ internal sealed class CommandClient : IAsyncDisposable
     ) => new(endpoints, Tls, credentials.Lend(), timeout ?? Timeout, stop ?? interrupted);
 
     /// <summary>
-    /// Whether this client may call an address that a member has named. A password or a token that was given for TLS
-    /// never goes to a port without it.
+    /// Returns whether this client may call a URL that a member has named. A password or a token that was given for TLS
+    /// never goes to a port without TLS.
     /// </summary>
     public bool MayFollow(string url) =>
         ClientSettings.UrlOf(url, Tls.IsAsked)?.Scheme is var scheme
@@ -71,8 +75,11 @@ internal sealed class CommandClient : IAsyncDisposable
 
     public bool IsSecure(string endpoint) => ClientSettings.IsSecure(ClientSettings.UrlOf(endpoint, Tls.IsAsked)!);
 
-    /// <summary>Runs reads of the store. A member may reach no good copy of a record, so each endpoint is asked then.</summary>
-    /// <exception cref="CommandException">One has failed.</exception>
+    /// <summary>
+    /// Runs reads of the store. If a member cannot get a good copy of a damaged record, the reads are retried at each
+    /// other endpoint.
+    /// </summary>
+    /// <exception cref="CommandException">A read has failed.</exception>
     public async Task<T> ReadAsync<T>(Func<LoomClient, Task<T>> reads)
     {
         try
@@ -90,7 +97,7 @@ internal sealed class CommandClient : IAsyncDisposable
                 }
                 catch (CommandException)
                 {
-                    // The first error names the record.
+                    // Ignore this error. We throw the first one, which names the record.
                 }
             }
 
@@ -99,24 +106,26 @@ internal sealed class CommandClient : IAsyncDisposable
     }
 
     /// <summary>Runs a change of the store.</summary>
-    /// <exception cref="CommandException">It has failed. The message says whether it was applied.</exception>
+    /// <exception cref="CommandException">The change has failed. The message says whether it was applied.</exception>
     public Task<T> WriteAsync<T>(Func<LoomClient, Task<T>> change) => RunAsync(change, write: true);
 
-    /// <summary>Any RPC that is safe to repeat.</summary>
+    /// <summary>Calls an RPC that is safe to retry.</summary>
     public Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, TimeSpan? timeout = null) =>
         RunAsync(_ => CallAsync(CallKind.Read, rpc, timeout).AsTask(), write: false);
 
-    /// <summary>Any RPC that must not be applied twice.</summary>
+    /// <summary>Calls an RPC that must not be applied twice. A dry run is treated as a read.</summary>
     public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, bool isDryRun = false) =>
         isDryRun ? ReadAsync(rpc) : RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null).AsTask(), write: true);
 
     public Task<RangeResult> RangeAsync(RangeQuery query, ReadConsistency? consistency = null) =>
         ReadAsync(store => store.RangeAsync(query, consistency ?? ReadConsistency.Linearizable, interrupted).AsTask());
 
-    /// <summary>Returns the current revision, once the server has every write that was acknowledged until now.</summary>
+    /// <summary>
+    /// Returns the current revision, once the server has every write that was acknowledged until now.
+    /// </summary>
     public Task<Revision> ReadBarrierAsync() => ReadAsync(store => store.ReadBarrierAsync(interrupted).AsTask());
 
-    /// <summary>Begins a stream at the server of the last call.</summary>
+    /// <summary>Starts a server stream at the server of the last call.</summary>
     public Task<ResponseStream<T>> StreamAsync<T>(Func<CallInvoker, CallOptions, AsyncServerStreamingCall<T>> rpc)
         where T : class =>
         ReadAsync(async _ =>
@@ -133,9 +142,11 @@ internal sealed class CommandClient : IAsyncDisposable
         });
 
     /// <summary>
-    /// For a command that runs for long: from now on each call waits for a server, and is repeated where that is safe.
+    /// Turns retries on, for a long-running command, and returns the client. From now on each call waits for a server,
+    /// and is retried where that is safe.
     /// </summary>
-    /// <exception cref="CommandException">No endpoint can be reached now. A wrong address must not look like an outage.</exception>
+    /// <exception cref="CommandException">No endpoint can be reached now. This is an error, so that a wrong address
+    /// does not look like an outage.</exception>
     public async Task<LoomClient> KeepTryingAsync(CancellationToken stop)
     {
         await ConnectAsync(stop);
@@ -143,7 +154,9 @@ internal sealed class CommandClient : IAsyncDisposable
         return store;
     }
 
-    /// <summary>The query has a first revision.</summary>
+    /// <summary>
+    /// Creates a watch that resumes at another member if its stream breaks. The query must have a start revision.
+    /// </summary>
     public ResumingWatch Watch(WatchQuery query) =>
         new(core, credentials, ClientTranslation.Request(query)) { IsStrict = true };
 
@@ -187,7 +200,10 @@ internal sealed class CommandClient : IAsyncDisposable
             interrupted
         );
 
-    /// <summary>The first search bounds its own time, so a silent endpoint takes none from the first call.</summary>
+    /// <summary>
+    /// Waits for the first connection to an endpoint. That search has its own time limit, so a silent endpoint does not
+    /// use up the timeout of the first call.
+    /// </summary>
     private async Task ConnectAsync(CancellationToken stop)
     {
         core.Servers.Start();

@@ -5,12 +5,14 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>Says why no endpoint was reached, and what to do. Nothing of the command was sent then.</summary>
+/// <summary>
+/// Explains why no endpoint could be reached, and what to do. In that case nothing of the command was sent.
+/// </summary>
 internal static class ConnectionFailure
 {
     /// <summary>
-    /// OpenSSL's texts of the alerts by which a server refuses a client's certificate. With TLS 1.3 they come when the
-    /// client thinks that the handshake is done.
+    /// OpenSSL's texts for the alerts with which a server refuses a client's certificate. With TLS 1.3, they arrive
+    /// when the client thinks that the handshake is done.
     /// </summary>
     private static readonly string[] Refusals =
     [
@@ -23,8 +25,9 @@ internal static class ConnectionFailure
         "unsupported certificate",
     ];
 
-    /// <param name="none">Why the client has found no server.</param>
-    /// <param name="endpoints">As the user wrote them.</param>
+    /// <summary>Returns the command's error for a search that found no server.</summary>
+    /// <param name="none">The client's reason why it found no server.</param>
+    /// <param name="endpoints">The endpoints, as the user wrote them.</param>
     public static CommandException Translate(LoomException none, IReadOnlyList<string> endpoints)
     {
         if (none.Code == LoomErrorCode.ClusterMismatch)
@@ -61,7 +64,7 @@ internal static class ConnectionFailure
             : CommandException.Unreachable($"none of {string.Join(", ", endpoints)} can be reached{reason}", first.Fix);
     }
 
-    /// <summary>The exception and all that led to it, the outermost first.</summary>
+    /// <summary>Returns the exception and all its causes, the outermost first.</summary>
     public static IEnumerable<Exception> Causes(Exception? exception)
     {
         for (
@@ -74,7 +77,7 @@ internal static class ConnectionFailure
         }
     }
 
-    /// <summary>Null: the failure is none of TLS.</summary>
+    /// <summary>Returns the command's error for a TLS failure, or null if the failure has another cause.</summary>
     private static CommandException? OfTls(LoomException exception, string endpoint)
     {
         foreach (Exception inner in Causes(exception))

@@ -2,12 +2,16 @@ using Loom.Client.Options;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>The value of <c>--endpoints</c>: "host:port" or a URL; several with commas.</summary>
+/// <summary>
+/// Parses and checks the value of <c>--endpoints</c>, a comma-separated list in which each item is "host:port" or a
+/// URL.
+/// </summary>
 internal static class Endpoints
 {
     public const string Default = "127.0.0.1:2379";
 
-    /// <exception cref="CommandException">There is none, or one is no address.</exception>
+    /// <summary>Splits the list into its endpoints.</summary>
+    /// <exception cref="CommandException">The list is empty, or an item is not an address.</exception>
     public static IReadOnlyList<string> Parse(string text)
     {
         string[] parts = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
@@ -21,8 +25,11 @@ internal static class Endpoints
             : parts;
     }
 
-    /// <summary>A command goes on to the next endpoint if one fails, also if its certificate is wrong.</summary>
-    /// <exception cref="CommandException">The user wants TLS, and a password would go to an endpoint without it.</exception>
+    /// <summary>
+    /// Throws if the user wants TLS, but one endpoint has none. A command moves on to the next endpoint if one fails,
+    /// even because of a wrong certificate, and would then send the password in cleartext.
+    /// </summary>
+    /// <exception cref="CommandException">The password could go to an endpoint without TLS.</exception>
     public static void RequireTlsOfAllOrNone(IReadOnlyList<string> endpoints, bool hasTlsOptions)
     {
         if (
@@ -39,7 +46,7 @@ internal static class Endpoints
         bool Has(string endpoint, string scheme) => ClientSettings.UrlOf(endpoint, hasTlsOptions)?.Scheme == scheme;
     }
 
-    /// <summary>The URL of an endpoint. One without a scheme is https if any option of TLS is given.</summary>
+    /// <summary>Returns the URL of an endpoint. One without a scheme is https if any TLS option is given.</summary>
     public static string Address(string endpoint, bool hasTlsOptions) =>
         endpoint.Contains("://", StringComparison.Ordinal)
             ? endpoint

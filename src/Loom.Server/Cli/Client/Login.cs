@@ -2,10 +2,15 @@ using Loom.Client.Calls;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>Reads who runs the command, for a cluster that asks.</summary>
+/// <summary>
+/// Works out the credentials of the user who runs a command, for a cluster that requires authentication.
+/// </summary>
 internal static class Login
 {
-    /// <summary>"NAME:PASSWORD", or a name and the password apart, or a name whose password is asked for.</summary>
+    /// <summary>
+    /// Returns the credentials for "NAME:PASSWORD", for a name with a separate password, or for a name alone, whose
+    /// password it gets from <paramref name="ask"/>.
+    /// </summary>
     public static Credentials Of(string user, string password, Func<string, string?> ask)
     {
         if (user.Length == 0)
@@ -41,7 +46,9 @@ internal static class Login
             );
     }
 
-    /// <summary>Status and doctor must work on a member without a quorum.</summary>
+    /// <summary>
+    /// Creates credentials that allow a local login, because status and doctor must work on a member without a quorum.
+    /// </summary>
     private static Credentials With(string user, string password) =>
         new(token: null, user, password) { AllowsLocalLogin = true };
 }

@@ -5,7 +5,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>The responses of one call. The timeout is for each of them: a stream that takes long as a whole is no error.</summary>
+/// <summary>
+/// Reads the responses of one streaming call. The timeout applies to each response, so the whole stream may take long.
+/// </summary>
 internal sealed class ResponseStream<T>(
     CommandClient client,
     ServerConnection server,
@@ -18,8 +20,8 @@ internal sealed class ResponseStream<T>(
     private AsyncServerStreamingCall<T>? call;
     private bool isDisposed;
 
-    /// <summary>Null: the stream has ended.</summary>
-    /// <exception cref="CommandException">It has failed.</exception>
+    /// <summary>Returns the next response, or null if the stream has ended.</summary>
+    /// <exception cref="CommandException">The stream has failed, or timed out.</exception>
     public async Task<T?> NextAsync()
     {
         try

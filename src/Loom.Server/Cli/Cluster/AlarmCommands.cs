@@ -7,7 +7,7 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Cluster;
 
-/// <summary><c>loom alarm</c>.</summary>
+/// <summary>Defines <c>loom alarm</c>, which lists and disarms the alarms that stop writes.</summary>
 internal static class AlarmCommands
 {
     public static Command Create(CommandLineOptions common) =>
@@ -17,7 +17,9 @@ internal static class AlarmCommands
             Disarm(common),
         };
 
-    /// <summary>A linearizable read, which needs no permission on any key.</summary>
+    /// <summary>
+    /// Returns the cluster's alarms. This is a linearizable read that needs no permission on any key.
+    /// </summary>
     public static Task<AlarmResponse> ReadAsync(CommandSession session) =>
         session.Client.ReadAsync((invoker, call) => new Maintenance.MaintenanceClient(invoker).AlarmAsync(new(), call));
 
@@ -45,7 +47,8 @@ internal static class AlarmCommands
                 .. (await ReadAsync(session)).Alarms.Where(one =>
                     only is null || AlarmTranslation.Name(one.Alarm) == only
                 ),
-                // It marks the last copy of lost writes, so the advice for another alarm must not clear it.
+                // LOSTWRITES is disarmed only by name. It marks the last copy of lost writes, so following the advice
+                // for another alarm must not clear it.
                 .. from one in status.Alarms
                 where only == "LOSTWRITES" && one.Kind == only
                 select new AlarmMember { Alarm = AlarmTranslation.LostWrites, MemberID = one.MemberId },

@@ -3,7 +3,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Cluster;
 
-/// <summary><c>loom compact</c>.</summary>
+/// <summary>Defines <c>loom compact</c>, which drops the history before a revision.</summary>
 internal static class CompactCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -20,7 +20,7 @@ internal static class CompactCommand
                 throw CommandException.Usage("compact needs a revision from 1 on, or --all", "write one of the two");
             }
 
-            // That read is linearizable, so --all covers every write that ended before the command.
+            // The read barrier is linearizable, so --all covers every write that ended before the command.
             Revision oldest = given is { } number ? new(number) : await session.Client.ReadBarrierAsync();
             try
             {

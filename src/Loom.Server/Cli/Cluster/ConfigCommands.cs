@@ -7,8 +7,10 @@ using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
 
 namespace Loom.Server.Cli.Cluster;
 
+/// <summary>One setting in the JSON output of <c>loom config get</c>.</summary>
 internal sealed record SettingOutput(string Name, string Value, bool Shared, string Allowed) : IJsonOutput;
 
+/// <summary>The JSON output of <c>loom config set</c>.</summary>
 internal sealed record SettingChangeOutput(string Name, string Before, string After, string Effect, bool DryRun)
     : IJsonOutput;
 

@@ -7,7 +7,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Cluster;
 
-/// <summary><c>loom erase</c>: removes deleted values from the files of all replicas, and reports each of them.</summary>
+/// <summary>
+/// Defines <c>loom erase</c>, which removes deleted values from the files of all replicas, and reports on each replica.
+/// </summary>
 internal static class EraseCommand
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -54,7 +56,7 @@ internal static class EraseCommand
         }
         catch (CommandException old) when (old.Code == LoomError.NameOf(LoomErrorCode.Compacted))
         {
-            // The history is shorter than what is to be kept. So only that is erased which is compacted already.
+            // The history is already shorter than what the user wants to keep. So erase only what has been compacted.
             return 1;
         }
     }

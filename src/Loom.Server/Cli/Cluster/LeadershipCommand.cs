@@ -7,7 +7,10 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Cluster;
 
-/// <summary><c>loom member transfer-leadership</c>. Only the leader takes the call, so the command finds it first.</summary>
+/// <summary>
+/// Defines <c>loom member transfer-leadership</c>. Only the leader accepts the call, so the command finds the leader
+/// first.
+/// </summary>
 internal static class LeadershipCommand
 {
     public static Command Create(CommandLineOptions common)

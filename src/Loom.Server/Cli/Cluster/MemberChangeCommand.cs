@@ -10,8 +10,8 @@ using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 namespace Loom.Server.Cli.Cluster;
 
 /// <summary>
-/// What the commands have in common that change the members: <c>--dry-run</c>, <c>--accept-risk</c>, and the members
-/// that they show afterwards.
+/// The shared part of all commands that change the members: <c>--dry-run</c>, <c>--accept-risk</c>, the call itself,
+/// and printing the members afterwards.
 /// </summary>
 internal sealed class MemberChangeCommand
 {
@@ -36,12 +36,19 @@ internal sealed class MemberChangeCommand
         command.AddOptions(dryRun, risk);
     }
 
-    /// <summary>The changes follow from the members that there are. So a member that is behind must not list them.</summary>
+    /// <summary>
+    /// Whether the command needs a read barrier before it lists the members. Set it if the changes are computed from
+    /// that list, which a member that is behind would get wrong.
+    /// </summary>
     public bool NeedsNewestMembers { get; init; }
 
-    /// <param name="changes">What is asked for; the members that there are find names.</param>
-    /// <param name="advice">What to do next, with the members as they are then, and the cluster's token; null: nothing.</param>
-    /// <param name="awaited">The member whose catching up is waited for afterwards; null: none.</param>
+    /// <summary>Sets the command's action, which sends the changes to the cluster and prints the result.</summary>
+    /// <param name="changes">Returns the changes that the user asks for. It gets the current members, to look up
+    /// names.</param>
+    /// <param name="advice">Returns what to do next, given the members after the change and the cluster's token. It is
+    /// null if there is no advice.</param>
+    /// <param name="awaited">Returns the name of a member to wait for until it has caught up. If it is null or returns
+    /// null, the command does not wait.</param>
     public void SetAction(
         Func<ParseResult, KnownNames, MemberChange[]> changes,
         Func<ParseResult, IReadOnlyList<ClusterMember>, string, string>? advice = null,
@@ -115,7 +122,10 @@ internal sealed class MemberChangeCommand
         after.Members.All(member => member.Id != old.Id)
         && request.Changes.Any(change => change.PeerUrls.Intersect(old.PeerUrls).Any());
 
-    /// <summary>What may be lost once those vote that are still to copy the data: it is what they were added for.</summary>
+    /// <summary>
+    /// Returns a sentence on what the cluster can lose once the joining members have copied the data and vote, because
+    /// that is what they were added for. Returns null if no member is joining.
+    /// </summary>
     private static string? Later(IReadOnlyList<ClusterMember> members, string goal)
     {
         ClusterMember[] joining = [.. members.Where(m => m.Role == "joining")];
@@ -131,7 +141,8 @@ internal sealed class KnownNames(IReadOnlyList<ClusterMember> members)
 {
     public IReadOnlyList<ClusterMember> All => members;
 
-    /// <exception cref="CommandException">There is none, or there are two of that name.</exception>
+    /// <summary>Returns the member with this name or hexadecimal id.</summary>
+    /// <exception cref="CommandException">There is no such member, or several have that name.</exception>
     public ClusterMember Find(string text)
     {
         ClusterMember[] named = [.. members.Where(m => m.Name == text)];

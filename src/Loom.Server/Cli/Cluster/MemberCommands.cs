@@ -119,7 +119,8 @@ internal static class MemberCommands
                 ClusterMember next = members.Find(parsed.GetValue(successor)!);
                 if (next.Role == "voter")
                 {
-                    // Promoting it would change nothing: what is left is a removal that was not asked for.
+                    // Promoting a voter would change nothing, and all that remained would be a removal that the user
+                    // did not ask for.
                     throw CommandException.Usage(
                         $"{next.Name} is a voter already, so it cannot take the place of {leaving.Name}",
                         leaving.Role == "voter"
@@ -157,7 +158,10 @@ internal static class MemberCommands
     private static IReadOnlyList<string> UrlsOf(ParseResult parsed) =>
         PeerUrl.CheckAll(Peers.Name, parsed.GetValue(Peers)!);
 
-    /// <summary>How the new member is started: a list with itself and the members that are there.</summary>
+    /// <summary>
+    /// Returns the note on how to start the new member. Its <c>--initial-cluster</c> lists the new member and the
+    /// existing ones.
+    /// </summary>
     private static string StartOf(string name, IReadOnlyList<ClusterMember> members, string token)
     {
         string list = string.Join(

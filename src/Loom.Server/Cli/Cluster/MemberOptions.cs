@@ -5,8 +5,8 @@ using Loom.Store.Options;
 namespace Loom.Server.Cli.Cluster;
 
 /// <summary>
-/// Options of <c>loom serve</c> that name a member and its cluster, for commands that make its data directory. They are
-/// read and checked as there: what was made with them is served with them.
+/// The options of <c>loom serve</c> that name a member and its cluster, for commands that create a data directory. They
+/// are parsed and checked by the same code, so the same options can serve that directory later.
 /// </summary>
 internal sealed class MemberOptions
 {
@@ -28,11 +28,12 @@ internal sealed class MemberOptions
 
     public void AddTo(Command command) => command.AddOptions(options);
 
-    /// <summary>What the caller wrote; null: nothing.</summary>
+    /// <summary>Returns the value that the user gave for an option, or null if none was given.</summary>
     public string? Given(ParseResult parsed, string name) => parsed.GetValue(options[Array.IndexOf(Names, name)]);
 
-    /// <param name="parsed">What the caller wrote.</param>
-    /// <param name="defaults">Values of options that the caller left out.</param>
+    /// <summary>Returns the options of the store that these flags describe.</summary>
+    /// <param name="parsed">The parsed command line.</param>
+    /// <param name="defaults">The values for options that the user left out.</param>
     /// <exception cref="ConfigurationException">A setting is wrong.</exception>
     public LoomOptions Read(ParseResult parsed, IReadOnlyDictionary<string, string>? defaults = null)
     {

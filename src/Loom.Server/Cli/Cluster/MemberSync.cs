@@ -6,8 +6,9 @@ using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 namespace Loom.Server.Cli.Cluster;
 
 /// <summary>
-/// <c>loom member sync</c>: makes the names of the members those of a list, for a tool that knows only what should be.
-/// It never changes how many votes a datacenter has, so a wrong list cannot take the quorum away.
+/// Defines <c>loom member sync</c>, which adds and removes members until their names match a list. It is for tools that
+/// know only the desired state. It never changes how many votes a datacenter has, so a wrong list cannot take the
+/// quorum away.
 /// </summary>
 internal static class MemberSync
 {
@@ -27,7 +28,12 @@ internal static class MemberSync
         return command;
     }
 
-    /// <exception cref="CommandException">A voter is not listed, and no listed standby can take its vote. Or a member has another place.</exception>
+    /// <summary>
+    /// Returns the changes that make the members match the list. Missing members are added as standbys, and each voter
+    /// that leaves is replaced by a standby of its datacenter.
+    /// </summary>
+    /// <exception cref="CommandException">A voter is not listed, and no listed standby can take its vote. Or the list
+    /// gives a member another datacenter or address than it has.</exception>
     public static MemberChange[] Changes(IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members)
     {
         foreach (InitialMember one in listed)
@@ -37,7 +43,7 @@ internal static class MemberSync
 
         ClusterMember[] leaving = [.. members.Where(member => listed.All(one => one.Name != member.Name))];
 
-        // Best a standby that runs. The leader refuses one that has not caught up.
+        // Prefer a standby that is connected, because the leader refuses one that has not caught up.
         List<ClusterMember> spare =
         [
             .. members
@@ -64,7 +70,10 @@ internal static class MemberSync
         ];
     }
 
-    /// <summary>Only the member itself can prove a new address. A member that lost its disk is there twice.</summary>
+    /// <summary>
+    /// Throws if the list gives an existing member another datacenter or address, because only the member itself can
+    /// prove a new address. Several members may have the name, because one that lost its disk is listed twice.
+    /// </summary>
     private static void RequireSamePlace(InitialMember listed, ClusterMember[] named)
     {
         if (named is not [var first, ..])

@@ -34,7 +34,10 @@ internal static class MemberTable
             string.Join(',', member.ClientUrls),
         ];
 
-    /// <summary>A member that was added without a name has none before its first start.</summary>
+    /// <summary>
+    /// Returns the member's name, or its id if it has none. A member that was added without a name has none until its
+    /// first start.
+    /// </summary>
     public static string NameOf(ClusterMember member) => member.Name.Length > 0 ? member.Name : Id(member);
 
     private static string Id(ClusterMember member) => member.Id.ToString("x", CultureInfo.InvariantCulture);

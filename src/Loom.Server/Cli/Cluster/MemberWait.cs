@@ -8,8 +8,8 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Cluster;
 
 /// <summary>
-/// <c>loom member wait</c>: until a member that was added, replaced or restarted has the data. It has the data when it
-/// has applied what the leader had committed at the first look.
+/// Runs <c>loom member wait</c>, which polls until a member that was added, replaced or restarted has caught up. It has
+/// caught up when it has applied what the leader had committed at the first poll that found it connected.
 /// </summary>
 internal sealed class MemberWait(CommandSession session, string name)
 {
@@ -34,7 +34,9 @@ internal sealed class MemberWait(CommandSession session, string name)
         });
     }
 
-    /// <exception cref="CommandException">There is no such member, it has failed, or the time is over.</exception>
+    /// <summary>Waits until the member has caught up, and returns it.</summary>
+    /// <exception cref="CommandException">There is no such member, it has failed, or the time limit has
+    /// passed.</exception>
     public async Task<ClusterMember> RunAsync(TimeSpan limit)
     {
         long began = Environment.TickCount64;
@@ -67,7 +69,9 @@ internal sealed class MemberWait(CommandSession session, string name)
         }
     }
 
-    /// <summary>The member, if it is ready.</summary>
+    /// <summary>
+    /// Polls the cluster once. Returns the member if it is ready, and otherwise shows the progress and returns null.
+    /// </summary>
     private async Task<ClusterMember?> LookAsync()
     {
         MemberReport first = await ReportCalls.FirstAsync(session);
@@ -75,7 +79,7 @@ internal sealed class MemberWait(CommandSession session, string name)
             ? await ReportCalls.OwnAsync(leading, first, session)
             : null;
 
-        // An embedded leader has no client port. Then the first member's word must do.
+        // An embedded leader has no client port. Then we must rely on the report of the first member that we asked.
         MemberReport view = leader ?? first;
         if (!view.HasLeader)
         {
@@ -94,7 +98,8 @@ internal sealed class MemberWait(CommandSession session, string name)
         MemberReport? own = await ReportCalls.OwnAsync(member, view, session);
         if (own is null && leader is null && member is { Role: "voter", Missing: false } && named.Length == 1)
         {
-            // Neither has a client port. The leader tells the others which voters are behind.
+            // Neither the member nor the leader has a client port. But the leader tells the others which voters are
+            // behind, and this one is not.
             return member;
         }
 
@@ -114,7 +119,7 @@ internal sealed class MemberWait(CommandSession session, string name)
             return Show("it copies the data", share, OptionText.Size(copy.Bytes));
         }
 
-        // Of a member without a client port, the leader knows what is on its disk.
+        // If the member has no client port, use what the leader knows to be on its disk.
         long reached = own?.AppliedIndex ?? member.MatchIndex;
         return reached < target ? Show("it catches up", (double)reached / target, $"{reached} of {target} entries")
             : isReplacing || member.Role is "joining" or "suspended" ? Show("it waits for its role")

@@ -6,7 +6,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Cluster;
 
-/// <summary><c>loom plan east:2,west:2,south:1</c>: what such a cluster could lose. It asks no member.</summary>
+/// <summary>
+/// Defines <c>loom plan east:2,west:2,south:1</c>, which says what such a cluster could lose. It calls no member.
+/// </summary>
 internal static class PlanCommand
 {
     private const string Form = "write it as east:2,west:2,south:1, or east:1+1 for a voter and a standby";

@@ -2,7 +2,9 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>A change of a key. A delete has no value, and none of the numbers after it.</summary>
+/// <summary>
+/// The JSON output for one change of a key. A delete has no value, create revision, mod revision, version or lease.
+/// </summary>
 internal readonly struct ChangeOutput(WatchEvent change) : IJsonOutput
 {
     private readonly PairOutput pair = PairOutput.Of(change.KeyValue);

@@ -7,7 +7,7 @@ namespace Loom.Server.Cli.Data;
 /// <summary><c>loom diff</c>: how the values of a key or a range differ between two revisions.</summary>
 internal sealed class DiffCommand
 {
-    // Only -o json holds all changes at once.
+    // This limit is only for -o json, because no other format holds all changes in memory at once.
     private const long MaxJsonBytes = 256 * 1024 * 1024;
 
     private readonly RangeArguments range = new();

@@ -8,7 +8,10 @@ using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>A watch of Loom.Client for a command: it tells the user of each stream, and gives up after a time without one.</summary>
+/// <summary>
+/// Reads a watch of Loom.Client for a command. It tells the user when a stream starts or breaks, and gives up if it has
+/// had no stream for too long.
+/// </summary>
 internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyncDisposable
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
@@ -21,16 +24,22 @@ internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyn
     private long lostAt;
     private LoomException? failure;
 
-    /// <summary>How long it looks for another member.</summary>
+    /// <summary>How long the feed looks for another member after its stream has broken.</summary>
     public TimeSpan RetryFor { get; init; } = CommandClient.DefaultRetryFor;
 
-    /// <summary>Hears of each stream that begins or breaks.</summary>
+    /// <summary>Receives a note for the user each time a stream starts or breaks.</summary>
     public Action<string> Note { get; init; } = static _ => { };
 
-    /// <summary>Every event before this revision has been returned; 0: it is not known yet.</summary>
+    /// <summary>
+    /// The next revision to deliver: every event before it has been returned. It is 0 until the start revision is
+    /// known.
+    /// </summary>
     public long Next { get; private set; } = query.From.Number;
 
-    /// <summary>The next events. None, at least once a second: only <see cref="Next"/> may have moved.</summary>
+    /// <summary>
+    /// Returns the next events. It returns at least once a second, with an empty list if there are none. Even then,
+    /// <see cref="Next"/> may have advanced.
+    /// </summary>
     /// <exception cref="HistoryGoneException">Events were compacted before they were read.</exception>
     /// <exception cref="CommandException">The watch is refused, or no member was found in time.</exception>
     public async Task<IReadOnlyList<WatchEvent>> ReadAsync(CancellationToken cancellationToken)
@@ -127,7 +136,10 @@ internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyn
         return [];
     }
 
-    /// <summary>A first attempt at the next member gets the time of a call, however short the time to look for one is.</summary>
+    /// <summary>
+    /// Throws if the feed has had no stream for too long. The first attempt at the next member always gets the timeout
+    /// of a call, even if <see cref="RetryFor"/> is shorter.
+    /// </summary>
     private void ThrowIfLost()
     {
         TimeSpan lostFor = MonotonicClock.Since(lostAt);

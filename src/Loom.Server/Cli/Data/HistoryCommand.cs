@@ -7,11 +7,12 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Data;
 
 /// <summary>
-/// <c>loom history KEY</c>. It replays a watch, because reads cannot find the versions before a delete.
+/// Defines <c>loom history KEY</c>, which shows the past values of a key. It replays a watch, because reads cannot find
+/// the versions before a delete.
 /// </summary>
 internal static class HistoryCommand
 {
-    // Beyond it the oldest changes are left out, as beyond --limit.
+    // Beyond this size the oldest changes are left out, just as they are beyond --limit.
     private const long MaxBytes = 256 * 1024 * 1024;
 
     private const int TimesAtOnce = 32;
@@ -44,7 +45,8 @@ internal static class HistoryCommand
     {
         Changes changes = new(most, 0);
 
-        // Each round begins at a later compaction. One that passes "until" ends the command with the error of its read.
+        // If the history is compacted, start again from that compaction. If a compaction passes "until", the read below
+        // fails and ends the command.
         while (true)
         {
             WatchQuery query = new(KeyRange.Single(key)) { From = new Revision(changes.Compacted + 1) };
@@ -139,7 +141,7 @@ internal static class HistoryCommand
         }
     }
 
-    /// <summary>The newest changes, oldest first.</summary>
+    /// <summary>Keeps the newest changes, oldest first, and drops older ones beyond the max count or size.</summary>
     private sealed class Changes(long most, long compacted)
     {
         private long bytes;

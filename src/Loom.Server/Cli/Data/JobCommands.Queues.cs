@@ -6,7 +6,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-// The commands on a whole queue.
+// This part has the commands that act on a whole queue.
 internal static partial class JobCommands
 {
     private static Command Status(CommandLineOptions common)
@@ -93,7 +93,7 @@ internal static partial class JobCommands
         {
             (string? jobs, string? often) = (parsed.GetValue(most), parsed.GetValue(rate));
 
-            // Both are checked before either is written.
+            // Parse both limits before writing either, so that a usage error changes nothing.
             (int? limit, JobRateLimit? mostOften) = (
                 LimitOf(jobs ?? (often is null ? "" : "none")),
                 RateOf(often ?? "none")
@@ -150,7 +150,10 @@ internal static partial class JobCommands
         });
     }
 
-    /// <summary>A queue may be paused before its first job. But a mistyped name must not look like a success.</summary>
+    /// <summary>
+    /// Sets the action of a command that pauses, resumes or limits a queue. It adds a note if the queue has no jobs: a
+    /// queue may be paused before its first job, but a mistyped name must not look like a success.
+    /// </summary>
     private static Command Control(
         CommandLineOptions common,
         Command command,

@@ -7,7 +7,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary><c>loom jobs</c>: the library's <see cref="JobQueue"/>, through a node.</summary>
+/// <summary>
+/// Defines <c>loom jobs</c>, which offers the operations of the library's <see cref="JobQueue"/> through a node.
+/// </summary>
 internal static partial class JobCommands
 {
     private const int DefaultLimit = 1_000;
@@ -109,7 +111,10 @@ internal static partial class JobCommands
                 )
         );
 
-    /// <summary>With <paramref name="changeAll"/>, a filter may take the place of the id.</summary>
+    /// <summary>
+    /// Sets the action of a command that changes one job. If <paramref name="changeAll"/> is given, the user may give a
+    /// filter in place of the id, to change all jobs that match.
+    /// </summary>
     private static Command Change(
         CommandLineOptions common,
         Command command,
@@ -288,7 +293,7 @@ internal static partial class JobCommands
             "loom jobs list shows the jobs; one that is done is forgotten after an hour by default"
         );
 
-    /// <summary>Gives the action its queues: the one that is named, or all.</summary>
+    /// <summary>Sets an action that reads queues: the one that the user has named, or else all of them.</summary>
     private static Command OnQueues(
         CommandLineOptions common,
         Command command,

@@ -3,7 +3,10 @@ using Loom.Jobs;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>The options by which a command chooses jobs. A list shows what a change with the same options would take.</summary>
+/// <summary>
+/// The options with which a command selects jobs. <c>loom jobs list</c> shows the jobs that a change with the same
+/// options would affect.
+/// </summary>
 internal sealed class JobFilterOptions
 {
     private readonly Option<JobState?> state = new("--state") { Description = "only jobs in this state" };
@@ -35,7 +38,7 @@ internal sealed class JobFilterOptions
             ErrorContains = Text(error),
         };
 
-        // A variable that a script forgot to set must not choose all jobs.
+        // Refuse an empty text, so that a variable that a script forgot to set does not select all jobs.
         string? Text(Option<string?> option) =>
             parsed.GetValue(option) is not "" and var text
                 ? text

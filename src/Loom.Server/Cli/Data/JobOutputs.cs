@@ -5,6 +5,7 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
 
+/// <summary>One job in the JSON output of <c>loom jobs</c>.</summary>
 internal sealed record JobOutput(
     string Queue,
     string Id,
@@ -64,8 +65,13 @@ internal sealed record JobOutput(
         );
 }
 
+/// <summary>One failed attempt of a job, in JSON output.</summary>
 internal sealed record JobFailureOutput(int Attempt, string EndedAt, string Worker, string Error);
 
+/// <summary>
+/// The payload, progress and result of a job, in JSON output. Each appears as text if it is UTF-8, and otherwise as
+/// Base64.
+/// </summary>
 internal readonly struct JobBytesOutput(JobDetails job) : IJsonOutput
 {
     public string? Payload => DataWriter.TryText(job.Payload);
@@ -76,12 +82,20 @@ internal readonly struct JobBytesOutput(JobDetails job) : IJsonOutput
     public byte[]? ResultBase64 => DataWriter.TryBinary(job.Result);
 }
 
+/// <summary>
+/// The part of the JSON output of <c>loom jobs list</c> that says whether more jobs match than are listed.
+/// </summary>
 internal sealed record JobListOutput(bool More) : IJsonOutput;
 
+/// <summary>
+/// The JSON output of a command that changes jobs or a queue. It has a count if the jobs were selected by a filter.
+/// </summary>
 internal sealed record JobChangeOutput(bool Changed, long? Count = null) : IJsonOutput;
 
+/// <summary>The steps of a job, in the JSON output of <c>loom jobs show</c>.</summary>
 internal sealed record JobStepsOutput(IEnumerable<JobStepOutput> Steps) : IJsonOutput;
 
+/// <summary>One step of a job, in JSON output.</summary>
 internal readonly struct JobStepOutput(JobStep step)
 {
     public string Name => step.Name;
@@ -100,6 +114,7 @@ internal readonly struct JobStepOutput(JobStep step)
     public byte[]? ResultBase64 => DataWriter.TryBinary(step.Result);
 }
 
+/// <summary>One worker in the JSON output of <c>loom jobs status --workers</c>.</summary>
 internal readonly struct WorkerOutput(string queue, JobWorkerInfo worker) : IJsonOutput
 {
     public string Queue => queue;
@@ -110,8 +125,10 @@ internal readonly struct WorkerOutput(string queue, JobWorkerInfo worker) : IJso
     public IReadOnlyList<string>? Kinds => worker.Kinds;
 }
 
+/// <summary>The JSON output of <c>loom jobs purge</c>.</summary>
 internal sealed record JobPurgeOutput(long Removed) : IJsonOutput;
 
+/// <summary>One queue in the output of <c>loom jobs status</c>.</summary>
 internal readonly struct QueueOutput(string queue, JobQueueStatus status) : IJsonOutput
 {
     public string Queue => queue;
@@ -129,6 +146,7 @@ internal readonly struct QueueOutput(string queue, JobQueueStatus status) : IJso
     public string? Rate => status.RateLimit is { } rate ? $"{rate.Count}/{GoDuration.Write(rate.Period)}" : null;
 }
 
+/// <summary>One schedule in the output of <c>loom jobs schedules</c>.</summary>
 internal readonly struct ScheduleOutput(string queue, JobSchedule schedule) : IJsonOutput
 {
     public string Queue => queue;

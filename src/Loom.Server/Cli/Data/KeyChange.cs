@@ -16,12 +16,12 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
         : After is null ? "deleted"
         : "changed";
 
-    /// <summary>About what it takes in memory.</summary>
+    /// <summary>Returns about how many bytes a key and its value take in memory, or 0 for null.</summary>
     public static long BytesOf(KeyValue? pair) => pair is null ? 0 : PairBytes + pair.Key.Length + pair.Value.Length;
 
     /// <summary>
-    /// The changes of a range, in the order of keys. It lists the keys of both revisions page by page, and reads values
-    /// only of those that were written in between.
+    /// Returns the keys of a range whose values differ between two revisions, in key order. It lists the keys of both
+    /// revisions page by page, and reads the values only of those that were written in between.
     /// </summary>
     public static async IAsyncEnumerable<KeyChange> FindAsync(CommandClient client, KeyRange range, long from, long to)
     {

@@ -8,7 +8,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary><c>loom put</c>, <c>get</c>, <c>del</c>.</summary>
+/// <summary>Defines <c>loom put</c>, <c>loom get</c> and <c>loom del</c>.</summary>
 internal static class KvCommands
 {
     private const int LargeDelete = 100;
@@ -140,7 +140,7 @@ internal static class KvCommands
         }
         catch (CommandException refusal) when (refusal.Code == LoomError.NameOf(LoomErrorCode.PermissionDenied))
         {
-            // A user may have the right to delete keys, and none to count them.
+            // A user may have the right to delete keys, but not to count them. Then we delete without asking.
             return;
         }
 

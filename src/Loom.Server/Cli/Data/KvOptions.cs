@@ -105,8 +105,9 @@ internal static class KvOptions
             command.AddOptions(lease, previous, ignoreValue, ignoreLease);
         }
 
-        /// <param name="parsed">The words.</param>
-        /// <param name="input">Reads the value when none is given.</param>
+        /// <summary>Returns the put that the command line describes.</summary>
+        /// <param name="parsed">The parsed command line.</param>
+        /// <param name="input">Reads the value from standard input, if the command line has none.</param>
         public PutOperation Operation(ParseResult parsed, Func<byte[]> input)
         {
             byte[] bytes =

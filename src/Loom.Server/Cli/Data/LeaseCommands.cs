@@ -7,15 +7,20 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary><c>loom lease</c>. Ids are hexadecimal, as etcdctl and <c>loom put --lease</c> have them.</summary>
+/// <summary>
+/// Defines <c>loom lease</c> and its subcommands. Lease ids are hexadecimal, as in etcdctl and <c>loom put --lease</c>.
+/// </summary>
 internal static class LeaseCommands
 {
-    /// <summary>A member that hangs must leave time to ask the others.</summary>
+    /// <summary>
+    /// How often a lease is renewed within its TTL. It is this often so that, if a member hangs, there is still time to
+    /// ask the others.
+    /// </summary>
     public const int RenewalsPerLife = 5;
 
     private const int CallsAtOnce = 32;
 
-    // Timers take no more than 24 days.
+    // The pause between renewals needs a cap, because a timer accepts at most 24 days.
     private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
@@ -128,7 +133,10 @@ internal static class LeaseCommands
         });
     }
 
-    /// <summary>A cluster without a leader ends no lease, so this tries for longer than the time to live.</summary>
+    /// <summary>
+    /// Renews the lease, and retries after transient failures. It retries for longer than the TTL, because no lease
+    /// expires while the cluster has no leader.
+    /// </summary>
     private static async Task<LeaseRenewal> RenewAsync(CommandSession session, LeaseRenewal last)
     {
         for (long began = MonotonicClock.Nanoseconds; ; await Task.Delay(RetryPause, session.CancellationToken))
@@ -160,7 +168,9 @@ internal static class LeaseCommands
         });
     }
 
-    /// <summary>Asks for some at a time, and leaves out those that have ended meanwhile.</summary>
+    /// <summary>
+    /// Reads the state of many leases, some at a time, and leaves out those that have ended meanwhile.
+    /// </summary>
     public static async IAsyncEnumerable<LeaseState> AskAllAsync(
         IEnumerable<LeaseId> ids,
         Func<LeaseId, Task<LeaseState>> ask

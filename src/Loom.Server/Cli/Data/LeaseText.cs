@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>The id of a lease in hexadecimal, as etcdctl has it.</summary>
+/// <summary>Formats and parses the id of a lease, which is hexadecimal as in etcdctl.</summary>
 internal static class LeaseText
 {
     public static string Of(long id) => id.ToString("x16", CultureInfo.InvariantCulture);
 
-    /// <summary>No text is 0: no lease.</summary>
+    /// <summary>Parses a lease id. A null or empty text gives 0, which means no lease.</summary>
     public static long Parse(string? text) =>
         string.IsNullOrEmpty(text) ? 0
         : long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out long id) ? id

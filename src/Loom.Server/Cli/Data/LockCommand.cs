@@ -3,7 +3,9 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary><c>loom lock NAME -- COMMAND</c>: its options. <see cref="LockRun"/> does the work.</summary>
+/// <summary>
+/// Defines <c>loom lock NAME -- COMMAND</c> and parses its options. <see cref="LockRun"/> does the work.
+/// </summary>
 internal static class LockCommand
 {
     public static Command Create(CommandLineOptions common)

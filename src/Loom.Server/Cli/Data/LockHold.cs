@@ -4,29 +4,33 @@ using Loom.Server.Cli.Shell;
 namespace Loom.Server.Cli.Data;
 
 /// <summary>
-/// Says whether a lock is still held, and stops the command when it is not. Times are shares of the lease's time to
-/// live, counted from the last confirmed renewal. The lock can pass to another holder at 1.
+/// Watches whether a lock is still held, and stops the user's command before the lock can pass to another holder.
 /// </summary>
-/// <param name="used">Gives that share.</param>
-/// <param name="lost">Gives the reason once the library counts the lock as lost.</param>
+/// <remarks>
+/// Times are fractions of the lease's TTL, counted from the last confirmed renewal. At 1, another holder can get the
+/// lock. So the command is asked to end at <see cref="TerminateAt"/>, and killed at <see cref="KillAt"/> at the latest.
+/// </remarks>
+/// <param name="used">Returns the fraction of the TTL that has passed.</param>
+/// <param name="lost">Returns the reason once the library counts the lock as lost, and null until then.</param>
 internal sealed class LockHold(Func<double> used, Func<string?> lost)
 {
     private const double TerminateAt = 0.7;
 
-    // The rest is for late timers, and for clocks that run at different speeds.
+    // The rest of the TTL is a margin for late timers, and for clocks that run at different speeds.
     private const double KillAt = 0.85;
 
     // Timers stand still while the machine is suspended, so the clock is read this often.
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    /// <summary>Why the lock cannot be counted on; null: it is held.</summary>
+    /// <summary>The reason why the lock can no longer be relied on, or null while it is held.</summary>
     public string? Loss => used() >= TerminateAt ? "no member renewed its lease in time" : lost();
 
     public static LockHold Of(LockHandle handle) => new(() => handle.RenewedLease.Used, () => handle.LostReason);
 
     /// <summary>Waits until the work ends or the lock is lost.</summary>
-    /// <returns>The <see cref="Loss"/>. It wins over work that has ended, which may have run without the lock.</returns>
+    /// <returns>The <see cref="Loss"/>, or null if the work ended with the lock held. A loss is reported even if the
+    /// work has ended, because the work may have run without the lock.</returns>
     public async Task<string?> WaitAsync(Task work)
     {
         while (true)
@@ -42,8 +46,8 @@ internal sealed class LockHold(Func<double> used, Func<string?> lost)
         }
     }
 
-    /// <summary>Asks the processes to end while there is time for that, and kills what is left.</summary>
-    /// <returns>False: a process has survived, so the lock must not be released early.</returns>
+    /// <summary>Asks the processes to end while there is time for that, and kills those that are left.</summary>
+    /// <returns>False if a process has survived. The lock must then not be released early.</returns>
     public async Task<bool> StopAsync(ProcessFamily family)
     {
         long began = MonotonicClock.Nanoseconds;
@@ -59,7 +63,7 @@ internal sealed class LockHold(Func<double> used, Func<string?> lost)
             await Task.Delay(PollInterval);
         }
 
-        // Again and again, because a process may start another one just before it is killed.
+        // Kill repeatedly, because a process may start another one just before it is killed.
         for (began = MonotonicClock.Nanoseconds; MonotonicClock.Since(began) < Grace; )
         {
             family.Signal(Signals.Kill);

@@ -6,8 +6,8 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Data;
 
 /// <summary>
-/// <c>loom lock list</c>. The store has no table of locks: a claim is a key NAME/hex(lease) with that lease. So the
-/// command looks at the keys of all leases.
+/// Defines <c>loom lock list</c>. The store has no table of locks: each holder or waiter has a key NAME/hex(lease) that
+/// is attached to that lease. So the command looks at the keys of all leases.
 /// </summary>
 internal static class LockListCommand
 {
@@ -56,7 +56,7 @@ internal static class LockListCommand
             ReadOnlyMemory<byte> suffix = LockQueue.SuffixOf(lease.Id.Number);
             foreach (ReadOnlyMemory<byte> key in lease.Keys.Where(key => key.Span.EndsWith(suffix.Span)))
             {
-                // It may have been released meanwhile.
+                // The key may have been deleted meanwhile, and then this read finds nothing.
                 RangeResult read = await session.Client.RangeAsync(new(KeyRange.Single(key)) { KeysOnly = true });
                 string name = DataWriter.Printable(key[..^suffix.Length]);
                 claims.AddRange(

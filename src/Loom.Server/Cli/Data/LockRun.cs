@@ -5,7 +5,10 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>One run of <c>loom lock</c>: acquire the library's <see cref="LoomLock"/>, run the command, release.</summary>
+/// <summary>
+/// One run of <c>loom lock</c>. It acquires the library's <see cref="LoomLock"/>, runs the user's command, and releases
+/// the lock.
+/// </summary>
 internal sealed class LockRun(CommandSession session, string name, Executable? program) : IDisposable
 {
     private const string LeaseVariable = "LOOM_LOCK_LEASE";
@@ -16,8 +19,11 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
     private bool mayRelease = true;
     private bool hasWaited;
 
-    /// <param name="timeToLive">Of the lease.</param>
-    /// <param name="timeout">How long to wait for earlier holders; null: without a limit.</param>
+    /// <summary>
+    /// Acquires the lock, runs the command or holds the lock until an interrupt, and then releases the lock.
+    /// </summary>
+    /// <param name="timeToLive">The TTL of the lock's lease.</param>
+    /// <param name="timeout">How long to wait for earlier holders, or null to wait without a limit.</param>
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(TimeSpan timeToLive, TimeSpan? timeout)
     {
@@ -26,7 +32,7 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
             LockHandle handle = await AcquireAsync(timeToLive, timeout);
             try
             {
-                // After an outage, the command begins only when the lease was renewed again.
+                // After an outage, start the command only once the lease has been renewed again.
                 while (handle.RenewedLease.Used > 0.5 && handle.IsHeld)
                 {
                     await Task.Delay(Pause, signals.Stop);
@@ -90,7 +96,7 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
             }
             catch (LoomException)
             {
-                // A waiter outlasts an outage, as the holder before it may have.
+                // Keep waiting through an outage, because the holder before us may have survived it too.
                 await Task.Delay(Pause, signals.Stop);
             }
             catch (InvalidOperationException obstacle)
@@ -130,7 +136,7 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
             ["LOOM_LOCK_REVISION"] = claim.Revision.ToString(CultureInfo.InvariantCulture),
             [LeaseVariable] = claim.Lease,
 
-            // As etcdctl sets them: its revision is that at which the lock was won.
+            // These two are set as etcdctl sets them. Its revision is the one at which the lock was won.
             ["ETCD_LOCK_KEY"] = claim.Key,
             ["ETCD_LOCK_REV"] = handle.WonAt.Number.ToString(CultureInfo.InvariantCulture),
         };
@@ -141,7 +147,8 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
         family.Begin(child);
         string? loss = await hold.WaitAsync(child.Exited);
 
-        // A command that ends by itself may leave a daemon behind on purpose. One that was interrupted leaves work.
+        // A command that ends by itself may leave a daemon behind on purpose. But what an interrupted command leaves is
+        // unfinished work, which must stop before we release the lock.
         bool isFinished = loss is null && !signals.Stop.IsCancellationRequested && await child.Exited <= 128;
         mayRelease = isFinished || await hold.StopAsync(family);
         return !mayRelease

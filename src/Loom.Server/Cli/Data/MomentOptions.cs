@@ -5,8 +5,8 @@ using Loom.Platform;
 namespace Loom.Server.Cli.Data;
 
 /// <summary>Two options that name a point in the history: one by its time, and one by its revision.</summary>
-/// <param name="timeName">With its dashes, such as <c>--at</c>.</param>
-/// <param name="revisionName">Such as <c>--rev</c>.</param>
+/// <param name="timeName">The name of the time option, with its dashes, such as <c>--at</c>.</param>
+/// <param name="revisionName">The name of the revision option, such as <c>--rev</c>.</param>
 /// <param name="help">What the point is for, with "{0}" for the word "time" or "revision".</param>
 internal sealed class MomentOptions(string timeName, string revisionName, string help)
 {
@@ -36,7 +36,10 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
             Description = $"{help.Replace("{0}", "time", StringComparison.Ordinal)}: {Examples}",
         };
 
-    /// <summary>The revision at a time that the user has written. "Now" is by the cluster's clock, and not this machine's.</summary>
+    /// <summary>
+    /// Returns the revision at a time that the user has written. A relative time counts back from the cluster's clock,
+    /// and not this machine's.
+    /// </summary>
     public static async Task<Revision> RevisionAtAsync(
         ILoomStore store,
         string name,
@@ -48,12 +51,12 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
         return await store.RevisionAtAsync(Parse(name, text, now), token);
     }
 
-    /// <summary>A time as the commands print it, in UTC.</summary>
+    /// <summary>Formats a time as the commands print it, in UTC.</summary>
     public static string Text(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
-    /// <summary>Reads a duration before now, a date with a time, or a time of the last 24 hours.</summary>
-    /// <param name="name">The option, for an error.</param>
+    /// <summary>Parses a duration before now, a date with a time, or a time of day within the last 24 hours.</summary>
+    /// <param name="name">The option's name, for an error message.</param>
     /// <param name="text">What the user has written.</param>
     /// <param name="now">The present, with the offset of the user's zone.</param>
     public static DateTimeOffset Parse(string name, string text, DateTimeOffset now)
@@ -78,7 +81,7 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
             throw CommandException.Usage($"{name} is '{text}'", $"write a time such as {Examples}");
         }
 
-        // Loom prints UTC, and a person reads the clock on the wall. A guess between the two would revert the wrong hours.
+        // Loom prints UTC, but a person reads local time. Guessing which one is meant could revert the wrong hours.
         bool hasZone = dated.AsSpan(11).ContainsAny('Z', '+', '-');
         if (!hasZone && now.Offset != TimeSpan.Zero)
         {
@@ -114,7 +117,9 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
         return (await RevisionAtAsync(store, timeName, text, token)).Number;
     }
 
-    /// <summary>As in etcdctl, revision 0 names none.</summary>
+    /// <summary>
+    /// Returns the value of the revision option, or null if it is not given. As in etcdctl, 0 counts as not given.
+    /// </summary>
     private long? NumberIn(ParseResult parsed) =>
         parsed.GetValue(revision) == 0 ? null : OptionValues.Positive(parsed, revision);
 }

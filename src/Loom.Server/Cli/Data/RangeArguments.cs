@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>A key, a prefix or a range.</summary>
+/// <summary>The arguments and flags with which a command names a key, a prefix or a range.</summary>
 internal sealed class RangeArguments(string prefixHelp = "all keys that begin with KEY ('' = all)")
 {
     private readonly Argument<string> first = new("key") { Description = "the key, or the first key of a range" };
@@ -24,14 +24,14 @@ internal sealed class RangeArguments(string prefixHelp = "all keys that begin wi
 
     public KeyRange Read(ParseResult parsed) => Read(parsed, parsed.GetValue(first)!, parsed.GetValue(behind));
 
-    /// <summary>The one or two words that the user has written.</summary>
+    /// <summary>Returns the key and the end as the user wrote them. The end is null if it was left out.</summary>
     public (string First, string? Second) Arguments(ParseResult parsed) =>
         (parsed.GetValue(first)!, parsed.GetValue(behind));
 
-    /// <summary>Whether a flag extends the key to a range.</summary>
+    /// <summary>Returns whether <c>--prefix</c> or <c>--from-key</c> extends the key to a range.</summary>
     public bool IsOpen(ParseResult parsed) => parsed.GetValue(prefix) || parsed.GetValue(fromKey);
 
-    /// <summary>The range as a user writes it in a shell.</summary>
+    /// <summary>Returns the range as a user would write it in a shell, with quotes where they are needed.</summary>
     public string Words(ParseResult parsed)
     {
         string rest =
@@ -47,7 +47,9 @@ internal sealed class RangeArguments(string prefixHelp = "all keys that begin wi
             ? word
             : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
-    /// <summary>For a command that has to sort its arguments itself.</summary>
+    /// <summary>
+    /// Returns the range for a key and an end that the command has picked out of its arguments itself.
+    /// </summary>
     public KeyRange Read(ParseResult parsed, string key, string? end) =>
         Of(key, end, parsed.GetValue(prefix), parsed.GetValue(fromKey));
 

@@ -4,7 +4,9 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>The lines that differ between two values, in the form of <c>diff -u</c>. DiffPlex finds them.</summary>
+/// <summary>
+/// Formats the lines that differ between two values as <c>diff -u</c> does. The library DiffPlex finds them.
+/// </summary>
 internal static class UnifiedDiff
 {
     private const int Context = 3;
@@ -12,7 +14,9 @@ internal static class UnifiedDiff
     // The time of a comparison grows with the square of the lines.
     private const int MaxLines = 10_000;
 
-    /// <summary>The hunks, or one sentence for values that are not compared by line.</summary>
+    /// <summary>
+    /// Returns the lines of the diff, or one sentence if the values are binary or too long to compare by line.
+    /// </summary>
     public static IEnumerable<string> Of(ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after)
     {
         if (Text(before) is not { } old || Text(after) is not { } now)
@@ -34,14 +38,18 @@ internal static class UnifiedDiff
         return Hunks(result.DiffBlocks).SelectMany(hunk => Write(result, hunk));
     }
 
-    /// <summary>Null: it is no text, or it has characters that would steer a terminal.</summary>
+    /// <summary>
+    /// Returns the value as text, or null if it is not UTF-8 or has control characters that would affect a terminal.
+    /// </summary>
     private static string? Text(ReadOnlyMemory<byte> value) =>
         DataWriter.TryText(value) is { } text
         && !text.Replace("\r\n", "\n", StringComparison.Ordinal).Any(c => char.IsControl(c) && c is not ('\n' or '\t'))
             ? text
             : null;
 
-    /// <summary>Blocks whose context lines touch belong to one hunk.</summary>
+    /// <summary>
+    /// Groups the changed blocks into hunks. Blocks whose context lines touch belong to the same hunk.
+    /// </summary>
     private static List<List<DiffBlock>> Hunks(IEnumerable<DiffBlock> blocks)
     {
         List<List<DiffBlock>> hunks = [];
@@ -93,7 +101,10 @@ internal static class UnifiedDiff
 
     private static string Span(int first, int count) => $"{(count == 0 ? first : first + 1)},{count}";
 
-    /// <summary>Lines with their ends. A last line without one gets one, unless that is the difference.</summary>
+    /// <summary>
+    /// Splits a text into lines that keep their line ends. A last line without an end gets one, unless that end is a
+    /// difference between the two values.
+    /// </summary>
     private sealed class Lines(bool keepsOpenEnd) : IChunker
     {
         public IReadOnlyList<string> Chunk(string text)

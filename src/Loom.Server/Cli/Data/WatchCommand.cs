@@ -6,10 +6,12 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary><c>loom watch</c>: a line for each change, or a run of a command.</summary>
+/// <summary>
+/// Runs <c>loom watch</c>, which prints a line or runs a command for each change of a key or a range.
+/// </summary>
 internal sealed class WatchCommand
 {
-    // Linux takes 128 KiB for one variable, Windows 32 K characters.
+    // Linux allows 128 KiB for one environment variable, and Windows 32 K characters.
     private const int MaxVariableBytes = 32_000;
 
     private readonly RangeArguments range = new();
@@ -48,7 +50,8 @@ internal sealed class WatchCommand
             Note = session.Note,
         };
 
-        // Only a command needs them. Else a signal ends the process, even while it waits for a reader of its output.
+        // Handle signals only if we run a command. Otherwise a signal should end the process, even while it is blocked
+        // on the reader of its output.
         using Signals signals = new(session, isWanted: program is not null);
         try
         {
@@ -152,7 +155,9 @@ internal sealed class WatchCommand
         }
     }
 
-    /// <summary>Null: a variable cannot hold these bytes unchanged.</summary>
+    /// <summary>
+    /// Returns the bytes as the text of an environment variable, or null if a variable cannot hold them unchanged.
+    /// </summary>
     private static string? AsVariable(ReadOnlyMemory<byte> bytes) =>
         bytes.Length <= MaxVariableBytes && !bytes.Span.Contains((byte)0) ? DataWriter.TryText(bytes) : null;
 }

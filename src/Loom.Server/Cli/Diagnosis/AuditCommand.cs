@@ -7,7 +7,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom audit</c>: who changed what, one line for each change.</summary>
+/// <summary>Defines <c>loom audit</c>, which shows who changed what, with one line for each change.</summary>
 internal static class AuditCommand
 {
     public static Command Create(CommandLineOptions common, CommandContext context)
@@ -63,7 +63,7 @@ internal static class AuditCommand
 
     private static string Line(AuditEntry record)
     {
-        // A user may be called "cluster", so the name of a user never stands alone.
+        // A user may be named "cluster", so a user's name always gets a prefix.
         string who = record.User.Length > 0 ? "user:" + Printable(record.User) : record.Actor;
         string what = string.Join(
             ' ',

@@ -5,10 +5,13 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom debug collect [DIR...]</c>: one archive for a bug report.</summary>
+/// <summary>Defines <c>loom debug collect [DIR...]</c>, which writes one archive for a bug report.</summary>
 internal static class DebugCommand
 {
-    /// <summary>Longer than the doctor's: a report should be whole rather than quick.</summary>
+    /// <summary>
+    /// The default time to wait for a member. It is longer than the doctor's, because a report should be complete
+    /// rather than quick.
+    /// </summary>
     private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(10);
 
     public static Command Create(CommandLineOptions common)
@@ -50,7 +53,10 @@ internal static class DebugCommand
         return new Command("debug", "Gather what a bug report needs") { collect };
     }
 
-    /// <summary>False: no member gave anything.</summary>
+    /// <summary>
+    /// Fills the archive from the directories of stopped members or, if none is named, from the running cluster.
+    /// </summary>
+    /// <returns>False if no member supplied anything.</returns>
     private static async Task<bool> FillAsync(
         ReportArchive archive,
         CommandSession session,

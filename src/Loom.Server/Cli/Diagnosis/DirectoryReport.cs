@@ -7,14 +7,18 @@ using Loom.Server.Cli.Shell;
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary>
-/// What the data directory of a stopped member holds. Files are only read, and none is copied: they hold keys and values.
+/// Describes the data directory of a stopped member for a bug report. It only reads the files, and copies none, because
+/// they hold keys and values.
 /// </summary>
 internal static class DirectoryReport
 {
-    /// <summary>More are not listed, and the report says so.</summary>
+    /// <summary>The max number of files that are listed. The report says so if there are more.</summary>
     private const int MaxFiles = 20_000;
 
-    /// <summary>A part that cannot be read is noted as missing, and the others are still collected.</summary>
+    /// <summary>
+    /// Adds the description of a directory to the archive. A part that cannot be read is noted as missing, and the
+    /// others are still collected.
+    /// </summary>
     public static void Add(ReportArchive archive, string directory)
     {
         string folder = archive.NewFolder("directories", Path.GetFileName(directory));
@@ -23,7 +27,7 @@ internal static class DirectoryReport
         Try(archive, $"the events of {directory}", () => AddEvents(archive, folder, directory));
     }
 
-    /// <summary>By the files that every member writes first.</summary>
+    /// <summary>Returns whether a directory has the files that every member writes first.</summary>
     public static bool IsDataDirectory(string directory) =>
         File.Exists(Path.Combine(directory, "lock"))
         && (File.Exists(Path.Combine(directory, "cluster")) || Directory.Exists(Path.Combine(directory, "raft")));
@@ -42,7 +46,7 @@ internal static class DirectoryReport
 
     private static void AddFiles(ReportArchive archive, string folder, string directory)
     {
-        // Links are not followed: they may lead in a circle, or to what is not Loom's.
+        // Do not follow links, because they may form a cycle, or lead to files that are not Loom's.
         EnumerationOptions below = new()
         {
             RecurseSubdirectories = true,

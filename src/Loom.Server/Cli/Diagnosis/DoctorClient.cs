@@ -7,15 +7,19 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>
-/// Gets the observations. All endpoints are greeted at once, so a frozen one delays nothing. The first that responds gathers
-/// the facts of all members. Another one is asked only for members that the first could not reach.
-/// </summary>
-/// <param name="session">Its endpoints and its user.</param>
-/// <param name="wait">For an endpoint's greeting, and for the responses of the members.</param>
+/// <summary>Collects the observations of a cluster for <c>loom doctor</c>.</summary>
+/// <remarks>
+/// It asks all endpoints for their status at once (the "greeting"), so a frozen one does not hold up the others. The
+/// first that responds gathers the facts of all members. Another endpoint is asked only about members that the first
+/// could not reach.
+/// </remarks>
+/// <param name="session">The session, which supplies the endpoints and the user.</param>
+/// <param name="wait">How long to wait for an endpoint's greeting, and for the responses of the members.</param>
 internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsyncDisposable
 {
-    /// <summary>For a node that has just greeted, beyond the time for which it waits itself.</summary>
+    /// <summary>
+    /// The extra time that a call gets, beyond the time for which the node itself waits for the members.
+    /// </summary>
     private static readonly TimeSpan Slack = TimeSpan.FromSeconds(10);
 
     private readonly Visit[] visits =
@@ -26,14 +30,17 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     private Visit[] followed = [];
     private Visit? gatherer;
 
-    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is an observer.</exception>
+    /// <summary>Returns the state of each endpoint, and the facts of all members that could be reached.</summary>
+    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is an
+    /// observer.</exception>
     public async Task<Observations> ObserveAsync()
     {
         ClusterReport? cluster = await GatherAsync(visits, null);
         if (cluster is not null && !HasLeader(cluster))
         {
-            // These members may be the ones that are cut off. Only the others can say whether they work.
-            // An observer has no facts of members at all.
+            // No member that we reached has a leader, but they may be the ones that are cut off. Only the others can
+            // say whether they work, so ask them directly. We also get here from an observer, which has no facts of
+            // members.
             CommandClient asked = gatherer!.Client;
             followed =
             [
@@ -62,8 +69,8 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             : new Observations([.. visits.Select(visit => visit.Facts)], cluster);
     }
 
-    /// <summary>Metrics and events, from the endpoint that gathered the facts.</summary>
-    /// <exception cref="CommandException">It does not respond any more.</exception>
+    /// <summary>Fetches the metrics and events from the endpoint that gathered the facts.</summary>
+    /// <exception cref="CommandException">That endpoint no longer responds.</exception>
     public Task<CollectResponse> CollectAsync() =>
         gatherer!.Client.ReadAsync(
             (invoker, call) =>
@@ -82,7 +89,9 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
         }
     }
 
-    /// <summary>The members of the first, and for those without facts what the second has.</summary>
+    /// <summary>
+    /// Returns the first report, in which each member without facts is filled in from the second report.
+    /// </summary>
     internal static ClusterReport Join(ClusterReport first, ClusterReport second) =>
         first with
         {
@@ -108,7 +117,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
                 && await ExamineAsync(visit) is { } more
             )
             {
-                // A member with a leader knows who the members are now.
+                // Prefer the report of a member with a leader, because it knows who the members are now.
                 bool knowsMore = cluster is null or { IsOfObserver: true } || (HasLeader(more) && !HasLeader(cluster));
                 gatherer = knowsMore ? visit : gatherer;
                 cluster = knowsMore ? Join(more, cluster ?? more) : Join(cluster!, more);
@@ -131,7 +140,8 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     {
         try
         {
-            // A node checks passwords behind all its other work, so a busy one takes seconds for a login. It is not down.
+            // Allow extra time. A node checks passwords after all its other work, so a login at a busy node takes
+            // seconds, although the node is not down.
             MemberReport greeting = await ReportCalls.ReadAsync(visit.Client, wait + Slack);
             visit.MemberId = $"{greeting.MemberId:x}";
             visit.Facts = new EndpointReport(
@@ -187,7 +197,8 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             failure = CommandException.Failure($"{address} is no node of Loom", "name a member with --endpoints");
         }
 
-        // These are about the caller or the kind of server. They say nothing of the cluster's health.
+        // Any other error is a refusal, which is about the caller or the kind of server. It says nothing of the
+        // cluster's health.
         visit.Refusal = failure.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum ? null : failure;
         string problem =
             failure.IsTimeout ? $"{address} gave no response within {Words.Time(wait.TotalMilliseconds)}"

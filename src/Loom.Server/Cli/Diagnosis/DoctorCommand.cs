@@ -6,7 +6,7 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom doctor</c>: examines all members, and says what is wrong and how to mend it.</summary>
+/// <summary>Defines <c>loom doctor</c>, which examines all members, and says what is wrong and how to fix it.</summary>
 internal static class DoctorCommand
 {
     public static Command Create(CommandLineOptions common)

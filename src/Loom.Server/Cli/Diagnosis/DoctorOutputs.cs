@@ -4,6 +4,7 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
+/// <summary>The JSON output of <c>loom doctor</c>.</summary>
 internal sealed record DoctorOutput(
     string Result,
     string Summary,
@@ -11,6 +12,7 @@ internal sealed record DoctorOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] JsonElement? Facts
 ) : IJsonOutput;
 
+/// <summary>One finding in the JSON output of <c>loom doctor</c>.</summary>
 internal sealed record FindingOutput(
     string Code,
     string Severity,

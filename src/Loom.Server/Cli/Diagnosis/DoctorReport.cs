@@ -6,9 +6,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>The doctor's result for people, for scripts, and as an exit code.</summary>
-/// <param name="Seen">What was checked.</param>
-/// <param name="Findings">The worst first, without those that the caller ignores.</param>
+/// <summary>Presents the doctor's result for people, for scripts, and as an exit code.</summary>
+/// <param name="Seen">The observations that were checked.</param>
+/// <param name="Findings">The findings, worst first, without those that the user ignores.</param>
 internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Findings)
 {
     public int Exit =>
@@ -21,7 +21,10 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
                 _ => ExitCode.Ok,
             };
 
-    /// <summary>Without facts nothing is known to be well, whatever the caller ignores.</summary>
+    /// <summary>
+    /// The highest severity of the findings. It is critical if no member gave facts, whatever the user ignores, because
+    /// then nothing is known to be healthy.
+    /// </summary>
     private Severity Worst =>
         Seen.Cluster is null ? Severity.Critical : Findings.Select(f => f.Severity).DefaultIfEmpty().Max();
 
@@ -48,7 +51,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
         }
         else if (data.Mode == OutputMode.Plain)
         {
-            // Monitoring systems show the first line.
+            // The summary comes first, because monitoring systems show the first line.
             data.Line(Summary);
             foreach (Finding one in Findings)
             {
@@ -71,7 +74,10 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
 
     private static string Name(Severity severity) => severity.ToString().ToLowerInvariant();
 
-    /// <summary>Texts of other members and of the system may hold tabs and line ends.</summary>
+    /// <summary>
+    /// Replaces control characters with spaces, because texts from other members or the system may hold tabs and line
+    /// ends.
+    /// </summary>
     private static string OneLine(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
 
     private int Count(Severity severity) => Findings.Count(finding => finding.Severity == severity);

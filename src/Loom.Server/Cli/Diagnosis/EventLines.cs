@@ -4,10 +4,11 @@ using Loom.Client.Protos.Admin;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>
-/// Events as lines for a bug report. The text of an event may name a user or a key.
-/// So only events that are known to name neither keep their text. A new event loses it until it is listed.
-/// </summary>
+/// <summary>Formats events as lines for a bug report, without leaking users or keys.</summary>
+/// <remarks>
+/// The text of an event may name a user or a key, so only events that are known to name neither keep their text. A new
+/// kind of event loses its text until it is listed in <see cref="IsHarmless"/>.
+/// </remarks>
 internal static class EventLines
 {
     public const string LeftOut = "(text left out: it may name a key or a user)";
@@ -22,13 +23,16 @@ internal static class EventLines
             )
         );
 
-    /// <summary>As docs/reference/logging.md writes it.</summary>
+    /// <summary>Returns the event's level, spelled as in docs/reference/logging.md.</summary>
     private static string LevelOf(MemberEvent one) => CultureInfo.InvariantCulture.TextInfo.ToTitleCase(one.Level);
 
     private static string TextOf(MemberEvent one) =>
         IsHarmless(one.Id) && !QuotesToken(one.Text) ? one.Text.ReplaceLineEndings(" ") : LeftOut;
 
-    /// <summary>Consensus, the store's own tasks and records, changes of the status, backups, TLS files, and connections.</summary>
+    /// <summary>
+    /// Returns whether events with this id never name a key or a user. They are those of consensus, the store's own
+    /// tasks and records, changes of the status, backups, TLS files, and connections.
+    /// </summary>
     private static bool IsHarmless(int id) =>
         id
             is (>= 2001 and <= 2099)
@@ -41,6 +45,9 @@ internal static class EventLines
                 or (>= 4001 and <= 4005)
                 or 5002;
 
-    /// <summary>A member that is started with another cluster token than its directory has quotes both.</summary>
+    /// <summary>
+    /// Returns whether the text quotes a cluster token. A member that is started with another token than its directory
+    /// has quotes both.
+    /// </summary>
     private static bool QuotesToken(string text) => text.Contains("token \"", StringComparison.Ordinal);
 }

@@ -5,7 +5,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom events</c>: what happened on all members, in one list.</summary>
+/// <summary>Defines <c>loom events</c>, which shows the events of all members in one list.</summary>
 internal static class EventsCommand
 {
     public static Command Create(CommandLineOptions common)

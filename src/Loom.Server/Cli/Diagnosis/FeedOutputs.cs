@@ -5,6 +5,7 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
+/// <summary>One record in the JSON output of <c>loom audit</c>.</summary>
 internal readonly struct AuditOutput(AuditEntry record) : IJsonOutput
 {
     public string Cursor => record.Cursor;
@@ -24,6 +25,7 @@ internal readonly struct AuditOutput(AuditEntry record) : IJsonOutput
         ];
 }
 
+/// <summary>One event in the JSON output of <c>loom events</c>.</summary>
 internal readonly struct EventOutput(MemberEvent one) : IJsonOutput
 {
     public string Time => SinceOption.Text(one.TimeMicros);

@@ -6,7 +6,7 @@ using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom doctor --hashes</c>: which members hold the same keys and history.</summary>
+/// <summary>Runs <c>loom doctor --hashes</c>, which shows which members hold the same keys and history.</summary>
 internal static class HashComparison
 {
     public static async Task<int> RunAsync(CommandSession session)
@@ -14,7 +14,7 @@ internal static class HashComparison
         StatusSurvey survey = await StatusSurvey.TakeAsync(session);
         ulong asked = (await ReportCalls.FirstAsync(session)).MemberId;
 
-        // The newest revision that all have applied.
+        // Compare at the newest revision that all members have applied.
         long revision = survey.Responses.Select(own => own.Revision).Where(own => own > 0).DefaultIfEmpty().Min();
         List<HashOutput> hashes = [];
         foreach (StatusRow row in survey.Rows)
@@ -34,7 +34,7 @@ internal static class HashComparison
             hash => [hash.Member, $"{hash.Revision}", $"{hash.CompactedRevision}", hash.Hash ?? hash.Problem!]
         );
 
-        // A hash covers the history, so only members that have compacted alike can be compared.
+        // A hash covers the history, so only members with the same compacted revision can be compared.
         ILookup<long?, string?> alike = hashes.ToLookup(hash => hash.CompactedRevision, hash => hash.Hash);
         return alike.Any(same => same.Distinct().Count() > 1) ? ExitCode.Unhealthy
             : alike.Count > 1 || alike.Contains(null) ? ExitCode.Warning

@@ -3,13 +3,17 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>What may be lost from here on, by the responses of all members that <c>loom status</c> asked.</summary>
+/// <summary>
+/// Words the sentence on what the cluster can still lose, from the responses of all members that <c>loom status</c>
+/// asked.
+/// </summary>
 internal static class LossSentence
 {
+    /// <summary>Returns a sentence on which further members or datacenters the cluster can lose.</summary>
     /// <param name="members">All members of the configuration.</param>
     /// <param name="missing">The voters among them that cannot be counted on now.</param>
-    /// <param name="goal">The placement goal: where it asks for two datacenters, a commit needs voters of two.</param>
-    /// <param name="cuts">Members that do not hear each other.</param>
+    /// <param name="goal">The placement goal. If it is two datacenters, a commit needs voters in two of them.</param>
+    /// <param name="cuts">The pairs of members that do not hear each other.</param>
     public static string Of(
         IReadOnlyCollection<ClusterMember> members,
         IReadOnlyCollection<ClusterMember> missing,

@@ -2,10 +2,13 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>What <c>loom status</c> says of observers. No list holds them: each member counts those that it feeds.</summary>
+/// <summary>
+/// Builds the line about observers in <c>loom status</c>. The cluster has no list of observers, so each member counts
+/// those that it feeds.
+/// </summary>
 internal static class ObserverLine
 {
-    /// <summary>Null: the members that responded feed none.</summary>
+    /// <summary>Returns the line, or null if the members that responded feed no observer.</summary>
     public static string? Of(IReadOnlyList<MemberReport> responses)
     {
         string[] sources =

@@ -9,10 +9,13 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>What a running cluster says of itself. It needs no quorum.</summary>
+/// <summary>Collects what a running cluster reports about itself, for a bug report. It needs no quorum.</summary>
 internal static class OnlineReport
 {
-    /// <returns>False: the archive has only the report of the doctor, which says why.</returns>
+    /// <summary>
+    /// Adds the doctor's report, and the status, settings, metrics and events of each member, to the archive.
+    /// </summary>
+    /// <returns>False if the archive got only the doctor's report, which says why.</returns>
     /// <exception cref="CommandException">No endpoint responds, or the caller is refused.</exception>
     public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
     {
@@ -48,7 +51,9 @@ internal static class OnlineReport
         return true;
     }
 
-    /// <summary>A bug report goes to strangers, so it names no prefix and no user.</summary>
+    /// <summary>
+    /// Removes the key prefix and the user names from the facts, because a bug report goes to strangers.
+    /// </summary>
     private static void RemoveNames(ClusterReport? cluster)
     {
         cluster?.LargestPrefix = null;

@@ -3,7 +3,9 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>What <c>loom status</c> says of read leases. It says nothing while the cluster has none.</summary>
+/// <summary>
+/// Builds the lines about read leases in <c>loom status</c>. There are none while read leases are off.
+/// </summary>
 internal static class ReadLeaseLines
 {
     public static IEnumerable<string> Of(StatusSurvey survey)
@@ -40,11 +42,16 @@ internal static class ReadLeaseLines
         }
     }
 
-    /// <summary>By the member's own word, or by the leader's. A member inside an application may have no client port.</summary>
+    /// <summary>
+    /// Returns whether a member holds a read lease, according to its own report or else the leader's. A member that is
+    /// embedded in an application may have no client port, and so no report.
+    /// </summary>
     public static bool Holds(StatusRow row, StatusSurvey survey) =>
         (row.Own ?? survey.Leader)?.Members.Any(seen => seen.Id == row.Member.Id && seen.HoldsReadLease) == true;
 
-    /// <summary>Rounded down, so that 100 % means all.</summary>
+    /// <summary>
+    /// Describes the share of a member's reads that were local. It is rounded down, so that 100 % means all.
+    /// </summary>
     private static string Share(MemberReport own)
     {
         long all = own.LocalReadsLastMinute + own.LeaderReadsLastMinute;

@@ -7,8 +7,10 @@ using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>The text files of a bug report, and what is missing from it. They stay in memory until all are there.</summary>
-/// <param name="now">When it is collected.</param>
+/// <summary>
+/// Holds the text files of a bug report in memory until all are there, and a list of what is missing.
+/// </summary>
+/// <param name="now">The time at which the report is collected.</param>
 internal sealed class ReportArchive(DateTimeOffset now)
 {
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -33,7 +35,10 @@ internal sealed class ReportArchive(DateTimeOffset now)
 
     public void Miss(string what, string why) => missing.Add($"{what}: {why.ReplaceLineEndings(" ")}");
 
-    /// <summary>A new folder below the parent. A name may hold any character, and two names may be equal.</summary>
+    /// <summary>
+    /// Returns a new, unique folder name below <paramref name="parent"/>. The given name may hold any character, and
+    /// may equal an earlier one.
+    /// </summary>
     public string NewFolder(string parent, string name)
     {
         string safe = string.Concat(name.Take(64).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
@@ -46,7 +51,7 @@ internal sealed class ReportArchive(DateTimeOffset now)
         return folder;
     }
 
-    /// <summary>Writes a .tar.gz that only its owner may read. A failure leaves no half of it.</summary>
+    /// <summary>Writes a .tar.gz that only its owner may read. A failure leaves no partial file.</summary>
     public void Save(string path, bool replace)
     {
         string unfinished = $"{path}.{Path.GetRandomFileName()}";

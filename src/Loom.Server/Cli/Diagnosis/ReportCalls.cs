@@ -5,7 +5,9 @@ using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>Gets the reports of members from their client ports. It needs no quorum, and no root.</summary>
+/// <summary>
+/// Gets the reports of members from their client ports. That needs neither a quorum nor the role root.
+/// </summary>
 internal static class ReportCalls
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
@@ -30,7 +32,7 @@ internal static class ReportCalls
             );
     }
 
-    /// <summary>Of the first endpoint that responds.</summary>
+    /// <summary>Returns the report of the first endpoint that responds.</summary>
     public static async Task<MemberReport> FirstAsync(CommandSession session)
     {
         try
@@ -46,14 +48,19 @@ internal static class ReportCalls
         }
     }
 
-    /// <summary>The member's own report; null: it sent none.</summary>
+    /// <summary>
+    /// Returns a member's own report, or null if it does not respond. It makes no call if <paramref name="first"/> is
+    /// already that member's report.
+    /// </summary>
     public static async Task<MemberReport?> OwnAsync(
         ClusterMember member,
         MemberReport first,
         CommandSession session
     ) => member.Id == first.MemberId ? first : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session);
 
-    /// <summary>Tries the addresses of one member in turn. Null: that member responds at none.</summary>
+    /// <summary>
+    /// Asks one member for its report, trying its URLs in turn. Returns null if that member responds at none of them.
+    /// </summary>
     public static async Task<MemberReport?> AskAsync(
         ulong member,
         ulong cluster,
@@ -68,7 +75,7 @@ internal static class ReportCalls
                 await using CommandClient client = session.Client.At([url], MemberTimeout);
                 MemberReport own = await ReadAsync(client);
 
-                // Behind a wrong or shared address another member may respond: its figures are not this one's.
+                // Check who responded. Behind a wrong or shared address it may be another member.
                 if (own.MemberId == member && own.ClusterId == cluster)
                 {
                     return own;
@@ -76,7 +83,7 @@ internal static class ReportCalls
             }
             catch (CommandException)
             {
-                // The next address, or none.
+                // Try the next address, if there is one.
             }
         }
 

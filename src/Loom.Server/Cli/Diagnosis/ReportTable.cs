@@ -4,7 +4,10 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>The main figures of each member, so that people see what was measured when nothing was found.</summary>
+/// <summary>
+/// Prints the doctor's table of each member's main figures, so that people see what was measured even if nothing was
+/// found.
+/// </summary>
 internal static class ReportTable
 {
     private const string Unknown = "-";
@@ -52,7 +55,9 @@ internal static class ReportTable
         ];
     }
 
-    /// <summary>The one that ends first.</summary>
+    /// <summary>
+    /// Returns the time that is left on the member's certificate that expires first, as text for the table.
+    /// </summary>
     private static string Certificate(ExaminedMember member, DateTimeOffset now) =>
         SecurityRules
             .CertificatesOf(member)

@@ -5,14 +5,15 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary>
-/// What <c>loom status</c> says of space: for people one line of how much there is; then, for all, one per alarm and
-/// per member that refuses puts, each with what to do.
+/// Builds the lines about space in <c>loom status</c>. A table for people gets one line of sizes. Then there is one
+/// line for each alarm and for each member that refuses puts, with what to do.
 /// </summary>
 internal static class SpaceLines
 {
-    /// <param name="newest">The view of the member that knows most.</param>
-    /// <param name="members">Each member's own view.</param>
-    /// <param name="withSizes">For people.</param>
+    /// <summary>Returns the lines, in the order in which they are printed.</summary>
+    /// <param name="newest">The report of the most up-to-date member.</param>
+    /// <param name="members">Each member's own report.</param>
+    /// <param name="withSizes">Whether to start with the line of sizes, which is for people.</param>
     public static IEnumerable<string> Of(MemberReport newest, IReadOnlyList<MemberReport> members, bool withSizes)
     {
         if (withSizes)

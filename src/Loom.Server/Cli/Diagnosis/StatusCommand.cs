@@ -10,7 +10,9 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom status</c>: the map of the cluster by datacenter, and what is wrong with it.</summary>
+/// <summary>
+/// Defines <c>loom status</c>, which shows the members by datacenter, and what is wrong with the cluster.
+/// </summary>
 internal static class StatusCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -42,7 +44,7 @@ internal static class StatusCommand
             return;
         }
 
-        // Scripts read the rows of the plain form from its first line.
+        // In the plain form the headline comes after the rows, because scripts read the rows from the first line on.
         string[] headline = summary.Condition == ClusterCondition.Ok ? [] : [summary.Headline];
         if (session.Data.Mode == OutputMode.Table)
         {
@@ -149,7 +151,10 @@ internal static class StatusCommand
             )
             : null;
 
-    /// <summary>A member that is away is away for all others: one line then, not one for each of them.</summary>
+    /// <summary>
+    /// Returns a line for each member to which others have no connection. A member that is down is down for all others,
+    /// so those with the same trouble share one line.
+    /// </summary>
     private static IEnumerable<string> Unconnected(StatusRow[] rows) =>
         rows.SelectMany(row =>
                 row.Own?.Members.Where(m => m.Trouble is not null).Select(m => (By: row.Member.Name, To: m)) ?? []
@@ -214,7 +219,10 @@ internal static class StatusCommand
         );
     }
 
-    /// <summary>What it does now, and what it is for where that differs.</summary>
+    /// <summary>
+    /// Returns the text of the ROLE column: "leader" or "failed", or else the member's configured role, with a remark
+    /// if it has no quorum or gave no report.
+    /// </summary>
     private static string Role(StatusRow row, StatusSurvey survey, CommandSession session) =>
         row.Own switch
         {

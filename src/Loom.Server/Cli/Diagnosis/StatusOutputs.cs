@@ -4,6 +4,7 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
+/// <summary>The JSON output of <c>loom status</c>.</summary>
 internal sealed record StatusOutput(
     string ClusterId,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Leader,
@@ -27,13 +28,17 @@ internal sealed record StatusOutput(
     long? FailoverMilliseconds
 ) : IJsonOutput;
 
+/// <summary>One alarm in JSON output, with the member that it belongs to.</summary>
 internal sealed record AlarmOutput(
     string Kind,
     string MemberId,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Member
 ) : IJsonOutput;
 
-/// <summary>What follows for a member from all reports, and its own report if it was reached.</summary>
+/// <summary>
+/// One member in the JSON output of <c>loom status</c>: what all reports together say about it, and its own report if
+/// it was reached.
+/// </summary>
 internal sealed record StatusRowOutput(
     string Id,
     string Name,

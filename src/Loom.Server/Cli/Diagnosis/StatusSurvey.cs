@@ -4,13 +4,16 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>A member, and its own response; null: it gave none.</summary>
+/// <summary>A member and its own report, which is null if the member gave none.</summary>
 internal sealed record StatusRow(ClusterMember Member, MemberReport? Own);
 
-/// <summary>What the members told <c>loom status</c>. One member says who the members are; then each is asked itself.</summary>
-/// <param name="Newest">The response of the member that knows most. The status is its view.</param>
-/// <param name="Rows">By datacenter, voters first.</param>
-/// <param name="DueIndex">What was committed when the survey began. A member that is current has applied it.</param>
+/// <summary>
+/// The reports that <c>loom status</c> has collected. One member says who the members are, and then each is asked
+/// directly.
+/// </summary>
+/// <param name="Newest">The report of the most up-to-date member. The status shows that member's view.</param>
+/// <param name="Rows">The members by datacenter, voters first.</param>
+/// <param name="DueIndex">The commit index when the survey started. A member that is up to date has applied it.</param>
 internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long DueIndex)
 {
     // A write needs a moment to reach every member. One that still lacks it after these pauses is behind.
@@ -21,12 +24,12 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
 
     public bool HasQuorum => Responses.Any(own => own.HasLeader);
 
-    /// <summary>The leader's own response; null: it gave none.</summary>
+    /// <summary>The leader's own report, or null if it gave none.</summary>
     public MemberReport? Leader => Rows.FirstOrDefault(row => row.Member.Id == Newest.LeaderId)?.Own;
 
     /// <summary>
-    /// The voters that cannot be counted on: by the newest leader's word, or because neither this command nor any
-    /// member reaches them. Whether a client port responds says nothing of that.
+    /// The voters that cannot be counted on, because the newest leader says so, or because neither this command nor any
+    /// member reaches them. A client port that does not respond is not enough.
     /// </summary>
     private ClusterMember[] Missing =>
         [
@@ -34,7 +37,7 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
                 .Select(row => row.Member),
         ];
 
-    /// <summary>By the word of those that respond.</summary>
+    /// <summary>The broken links between members, as the members that responded report them.</summary>
     private CutLink[] Cuts =>
         [
             .. from own in Responses
@@ -43,7 +46,7 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
             select new CutLink(new MemberId(own.MemberId), new MemberId(other.Id)),
         ];
 
-    /// <summary>What can be lost from here on, in words.</summary>
+    /// <summary>A sentence on which further members or datacenters the cluster can lose.</summary>
     public string Placement =>
         Newest.LeaderId == Newest.MemberId && Missing.All(member => member.Missing)
             ? Newest.Placement
@@ -56,7 +59,7 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         MemberReport newest = NewestOf(rows, first.IsObserver ? AnyMember(rows, first) : first);
         if (!ReferenceEquals(newest, first))
         {
-            // The first one may be cut off: then it does not know who votes now, and who is missing.
+            // The first member may be cut off, and then it does not know who votes now and who is missing.
             rows = await CallAllAsync(newest, rows, session);
         }
 
@@ -86,13 +89,19 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
             Placement = HasQuorum ? Placement : "",
         };
 
-    /// <summary>It responded, or another member gets its pings. A member that is embedded may have no client port.</summary>
+    /// <summary>
+    /// Returns whether a member responded, or another member receives its pings. An embedded member may have no client
+    /// port, and so cannot respond.
+    /// </summary>
     public bool IsHeard(StatusRow row) => row.Own is not null || Responses.Any(own => Hears(own, row.Member));
 
     private static bool Hears(MemberReport own, ClusterMember member) =>
         own.Members.Any(m => m.Id == member.Id && m.IsHeard);
 
-    /// <summary>A row for each member that one of them tells of. Where one was asked already, it is not asked again.</summary>
+    /// <summary>
+    /// Asks each member that <paramref name="told"/> lists for its report, and returns a row for each. A member that
+    /// was already asked is not asked again, unless it was silent and now has other URLs.
+    /// </summary>
     private static Task<StatusRow[]> CallAllAsync(MemberReport told, StatusRow[] asked, CommandSession session) =>
         Task.WhenAll(
             told.Members.OrderBy(member => member.Datacenter, StringComparer.Ordinal)
@@ -106,7 +115,10 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
                 )
         );
 
-    /// <summary>An observer says who the members are. Only a member knows how they are.</summary>
+    /// <summary>
+    /// Returns the report of any member, and throws if none responded. An observer can say who the members are, but
+    /// only a member knows their state.
+    /// </summary>
     private static MemberReport AnyMember(StatusRow[] rows, MemberReport observer) =>
         rows.Select(row => row.Own).FirstOrDefault(own => own is not null)
         ?? throw CommandException.OnlyObserver(
@@ -116,7 +128,10 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
             : $"no member feeds it, and it has revision {observer.Revision}"
         );
 
-    /// <summary>The newest term's leader: members that were cut off may still name an older one.</summary>
+    /// <summary>
+    /// Returns the most up-to-date report: of those that name a leader, one from the highest term, preferably the
+    /// leader's own. Members that were cut off may still name an older leader.
+    /// </summary>
     private static MemberReport NewestOf(StatusRow[] rows, MemberReport first) =>
         rows.Where(r => r.Own is { LeaderId: not 0 })
             .Select(r => r.Own!)
@@ -126,7 +141,10 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
             .FirstOrDefault()
         ?? first;
 
-    /// <summary>Asks those again that responded. The first one may be reached only at the caller's own endpoint.</summary>
+    /// <summary>
+    /// Returns a survey with fresh reports from the members that responded. The first member is asked at the user's
+    /// endpoint, because it may be reachable only there.
+    /// </summary>
     private async Task<StatusSurvey> RefreshAsync(ulong first, CommandSession session) =>
         this with
         {
@@ -158,7 +176,10 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         : row.Member.Missing || Lags(row) ? MemberCondition.Behind
         : MemberCondition.Up;
 
-    /// <summary>Of a member that gave no response, the leader knows what is on its disk.</summary>
+    /// <summary>
+    /// Returns whether a live member has not reached <see cref="DueIndex"/>. For a member that gave no report, it uses
+    /// what the leader knows to be on that member's disk.
+    /// </summary>
     private bool Lags(StatusRow row) =>
         IsHeard(row)
         && (row.Own?.AppliedIndex ?? Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id)?.MatchIndex) < DueIndex;

@@ -3,12 +3,17 @@ using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>What <c>loom status</c> says during an upgrade, until the feature level has risen.</summary>
+/// <summary>
+/// Builds the line that <c>loom status</c> shows during an upgrade, until the feature level has been raised.
+/// </summary>
 internal static class UpgradeLine
 {
-    /// <summary>An upgrade that is not finished: which members are left, or how it ends. Null: there is none.</summary>
-    /// <param name="newest">The view of the newest leader, or of a member that follows it.</param>
-    /// <param name="responses">What each member says that responds.</param>
+    /// <summary>
+    /// Returns a line that says which members still run the old version, or how to finish the upgrade. Returns null if
+    /// no upgrade is under way.
+    /// </summary>
+    /// <param name="newest">The report of the newest leader, or of a member that follows it.</param>
+    /// <param name="responses">The reports of all members that responded.</param>
     public static string? Of(MemberReport newest, IReadOnlyList<MemberReport> responses)
     {
         int[] versions = [.. newest.Members.Select(member => VersionOf(member, responses))];
@@ -27,7 +32,8 @@ internal static class UpgradeLine
     }
 
     /// <summary>
-    /// The newest version that a member speaks with one of those that respond, itself included. 0: none of them knows.
+    /// Returns the highest protocol version that a member speaks with any member that responded, itself included.
+    /// Returns 0 if none of them knows.
     /// </summary>
     public static int VersionOf(ClusterMember member, IEnumerable<MemberReport> responses) =>
         responses

@@ -6,7 +6,9 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom why</c>: the slowest writes of all members, each with its stages and its cause.</summary>
+/// <summary>
+/// Defines <c>loom why</c>, which shows the slowest writes of all members, each with its stages and its cause.
+/// </summary>
 internal static class WhyCommand
 {
     public static Command Create(CommandLineOptions common)

@@ -3,9 +3,10 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>Slow writes for programs. What is not known is left out.</summary>
+/// <summary>The JSON output of <c>loom why</c>. Values that are not known are left out.</summary>
 internal sealed record WhyOutput(IEnumerable<SlowWriteOutput> Writes, IEnumerable<string> Problems) : IJsonOutput;
 
+/// <summary>One slow write in the JSON output of <c>loom why</c>.</summary>
 internal readonly struct SlowWriteOutput(WriteReport write)
 {
     public string Began => WhyText.Began(write);
@@ -29,6 +30,7 @@ internal readonly struct SlowWriteOutput(WriteReport write)
     public IEnumerable<SlowMemberOutput> Members => write.Members.Select(member => new SlowMemberOutput(member));
 }
 
+/// <summary>One member's part in a slow write, in the JSON output of <c>loom why</c>.</summary>
 internal readonly struct SlowMemberOutput(MemberWrite member)
 {
     public string Name => member.Name;

@@ -3,7 +3,9 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>Slow writes for people: a block for each. With <c>-o plain</c>, one line for each.</summary>
+/// <summary>
+/// Prints slow writes for people, with a block for each. With <c>-o plain</c>, it prints one line for each.
+/// </summary>
 internal static class WhyText
 {
     public static void Write(DataWriter data, IReadOnlyList<WriteReport> writes)
@@ -28,7 +30,10 @@ internal static class WhyText
     public static string Began(WriteReport write) =>
         write.Began.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    /// <summary>In their order. They add up to the duration.</summary>
+    /// <summary>
+    /// Returns the stages of a write in their order, with times that add up to its duration. There are none if they are
+    /// not known.
+    /// </summary>
     public static (string Name, TimeSpan Took)[] Stages(WriteReport write) =>
         write.Stages is { } stages
             ?

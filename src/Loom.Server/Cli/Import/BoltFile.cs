@@ -4,16 +4,21 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// Reads the buckets of a bbolt database, etcd's file format. .NET has no library for it. Little-endian:
+/// Reads the buckets of a bbolt database, etcd's file format, for which .NET has no library. All numbers are
+/// little-endian:
 /// <code>
 /// page   = u64 id | u16 flags (1 branch, 2 leaf, 4 meta) | u16 count | u32 further pages | count elements of 16 bytes
-/// meta   = u32 magic | u32 version | u32 page size | u32 flags | u64 root | u64 sequence | u64 free list | u64 pages | u64 transaction | u64 FNV-1a
+/// meta   = u32 magic | u32 version | u32 page size | u32 flags | u64 root | u64 sequence | u64 free list
+///          | u64 pages | u64 transaction | u64 FNV-1a
 /// branch = u32 offset of the key | u32 its length | u64 child
 /// leaf   = u32 flags (1 bucket) | u32 offset of the key | u32 its length | u32 length of the value behind it
 /// bucket = u64 root | u64 sequence | if the root is 0, its only page
 /// </code>
 /// </summary>
-/// <remarks>Any damage is an <see cref="InvalidDataException"/>. Keys must ascend, so no walk goes in a circle.</remarks>
+/// <remarks>
+/// Any damage causes an <see cref="InvalidDataException"/>. Keys must ascend, so a damaged file cannot make the reader
+/// loop forever.
+/// </remarks>
 internal sealed class BoltFile
 {
     private const int HeaderBytes = 16;
@@ -31,7 +36,7 @@ internal sealed class BoltFile
     {
         this.file = file;
 
-        // The two are written in turn, and one may be torn.
+        // bbolt writes its two meta pages alternately, and one may be torn. Use the newer valid one.
         Meta? first = ReadMeta(0);
         Meta? second = ReadMeta(first?.PageBytes ?? 4096);
         meta = (first is null || second?.Transaction > first.Transaction ? second : first)
@@ -42,7 +47,10 @@ internal sealed class BoltFile
         }
     }
 
-    /// <summary>The pairs of a bucket in the order of their keys; none if it is absent. Their memory is not used again.</summary>
+    /// <summary>
+    /// Returns the pairs of a bucket in key order, or none if the bucket is absent. Their memory is not reused, so the
+    /// caller may keep them.
+    /// </summary>
     public IEnumerable<(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)> Bucket(string name)
     {
         byte[] wanted = System.Text.Encoding.UTF8.GetBytes(name);

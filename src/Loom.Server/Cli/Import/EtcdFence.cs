@@ -5,12 +5,14 @@ using static Loom.Client.Protos.Etcd.AlarmRequest.Types;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// Stops all writes of etcd, with its alarm CORRUPT. NOSPACE would let deletes and the ends of leases pass.
-/// The alarm's id names the cluster and the run. So no run lifts the fence of a later one, or of another cluster.
+/// Stops all writes to etcd during the switch to Loom, by raising etcd's alarm CORRUPT. We call that the fence.
 /// </summary>
 /// <remarks>
-/// etcd 3.4 and 3.5 obey only the kind of alarm that began last. So the fence raises NOSPACE before CORRUPT, and lifts
-/// it afterwards. If etcd then runs out of space, that kind has begun already, and CORRUPT stays in force.
+/// <para>NOSPACE alone would let deletes and the expiry of leases through. The alarm's member id encodes the Loom
+/// cluster and the run of the import, so no run lifts the fence of a later run, or of another cluster.</para>
+/// <para>etcd 3.4 and 3.5 obey only the kind of alarm that started last. So the fence raises NOSPACE before CORRUPT,
+/// and lifts NOSPACE after it. If etcd then runs out of space, that kind has started already, and CORRUPT stays in
+/// force.</para>
 /// </remarks>
 internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
 {
@@ -18,7 +20,10 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
 
     private readonly ulong own = (cluster << RunBits) | ((ulong)run & ((1 << RunBits) - 1));
 
-    /// <summary>The fences of this cluster's runs. Those of earlier runs may be lifted once this run has taken over.</summary>
+    /// <summary>
+    /// Returns the ids of the fences that imports into this cluster have raised. Those of earlier runs may be lifted
+    /// once this run has taken over.
+    /// </summary>
     /// <exception cref="CommandException">etcd has any other alarm.</exception>
     public async Task<ulong[]> FindAsync()
     {
@@ -49,7 +54,8 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
 
     public Task LiftAsync(ulong id) => client.RunAsync(one => LiftAsync(one, id));
 
-    /// <summary>Raises the fence anew if one of its alarms was disarmed. False: both stand.</summary>
+    /// <summary>Raises the fence again if one of its two alarms was disarmed.</summary>
+    /// <returns>True if it had to be raised again, and false if both alarms were in place.</returns>
     public async Task<bool> MendAsync()
     {
         if ((await ListAsync()).Alarms.Count(one => one.MemberID == own) == 2)
@@ -57,13 +63,14 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
             return false;
         }
 
-        // CORRUPT must begin again, and last.
+        // Disarm CORRUPT first, because it must be the alarm that starts last.
         await client.RunAsync(one => AlarmAsync(one, AlarmAction.Deactivate, own, AlarmType.Corrupt));
         await RaiseAsync();
         return true;
     }
 
-    /// <summary>Also after Ctrl-C. False: etcd did not confirm it.</summary>
+    /// <summary>Lifts this run's fence, even after Ctrl-C.</summary>
+    /// <returns>False if etcd did not confirm that.</returns>
     public async Task<bool> TryLiftOwnAsync()
     {
         await using CommandClient last = client.Client.At(client.Client.Endpoints, stop: CancellationToken.None);

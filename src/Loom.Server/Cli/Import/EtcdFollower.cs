@@ -4,7 +4,10 @@ using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>Brings etcd's changes above a snapshot to the cluster, and proves that they are stored as etcd sent them.</summary>
+/// <summary>
+/// Copies the changes that etcd has made after a snapshot to the Loom cluster, and verifies that they are stored as
+/// etcd sent them.
+/// </summary>
 internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long revision, CommandSession session)
     : IDisposable
 {
@@ -16,7 +19,10 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
 
     public long Revision => watch.Revision;
 
-    /// <summary>Follows changes and compactions. It returns only when etcd has compacted a change that is still needed.</summary>
+    /// <summary>
+    /// Keeps copying etcd's changes and compactions. It returns only when etcd has compacted a change that is still
+    /// needed.
+    /// </summary>
     public async Task FollowAsync()
     {
         session.Note("following etcd; to switch, run the same command with --switch");
@@ -34,7 +40,8 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
         }
     }
 
-    /// <summary>Up to all that etcd has acknowledged. False: etcd has compacted a change that is still needed.</summary>
+    /// <summary>Copies all changes that etcd has acknowledged until now.</summary>
+    /// <returns>False if etcd has compacted a change that is still needed.</returns>
     public async Task<bool> CatchUpAsync()
     {
         long wanted = (await source.HeaderAsync()).Revision;
@@ -65,7 +72,10 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
         return true;
     }
 
-    /// <summary>Compares the records since the last proof. It takes time only for these.</summary>
+    /// <summary>
+    /// Compares the hash of the changes that etcd has sent since the last comparison with the cluster's hash of them,
+    /// and throws if they differ. Its time depends only on those changes.
+    /// </summary>
     public async Task ProveAsync()
     {
         ImportProof.Require("hash of the newest changes", Revision, sum, await target.HashAboveAsync(proven));

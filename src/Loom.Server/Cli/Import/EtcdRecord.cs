@@ -4,9 +4,12 @@ using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 
 namespace Loom.Server.Cli.Import;
 
+/// <summary>Converts etcd's key-value pairs into the records of an import.</summary>
 internal static class EtcdRecord
 {
-    /// <summary>A pair of a snapshot or of a watch. Of a tombstone only the key counts.</summary>
+    /// <summary>
+    /// Returns the record for a pair from a snapshot or a watch. For a tombstone, only the key is kept.
+    /// </summary>
     public static ImportedRecord Of(RecordKey at, EtcdKeyValue pair, bool isTombstone) =>
         isTombstone
             ? new(at.Main, at.Sub, pair.Key.Memory)

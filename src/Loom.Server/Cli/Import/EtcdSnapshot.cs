@@ -16,8 +16,8 @@ using Lease = Loom.Store.State.Lease;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// The state in a snapshot of etcd. It reads all records once and checks them, before the import changes anything.
-/// It keeps about 80 bytes for each key, and no value.
+/// Reads the state in a snapshot of etcd. It reads and checks all records once, before the import changes anything. It
+/// keeps about 80 bytes in memory for each key, and no values.
 /// </summary>
 internal sealed class EtcdSnapshot
 {
@@ -26,6 +26,9 @@ internal sealed class EtcdSnapshot
     private readonly BoltFile file;
     private readonly Dictionary<UInt128, KeyHistory> keys = [];
 
+    /// <summary>
+    /// Reads and checks the whole snapshot, and calls <paramref name="counted"/> with the number of records so far.
+    /// </summary>
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     /// <exception cref="InvalidProtocolBufferException">The file is damaged.</exception>
     public EtcdSnapshot(BoltFile file, Action<long> counted)
@@ -55,32 +58,41 @@ internal sealed class EtcdSnapshot
 
     public long Revision { get; }
 
-    /// <summary>-1: never.</summary>
+    /// <summary>The snapshot's compacted revision, or -1 if etcd was never compacted.</summary>
     public long Compacted { get; }
 
     public long LiveKeys { get; private set; }
 
-    /// <summary>Also those that an unfinished compaction has left.</summary>
+    /// <summary>The number of records in the file, including those that an unfinished compaction has left.</summary>
     public long Records { get; }
 
-    /// <summary>At most so much of the quota is needed.</summary>
+    /// <summary>An upper bound on the bytes of Loom's quota that this state needs.</summary>
     public long StateBytes { get; private set; }
 
-    /// <summary>Of the key and value of one record.</summary>
+    /// <summary>The size of the largest record, as the bytes of its key plus its value.</summary>
     public int LargestBytes { get; private set; }
 
-    /// <summary>In one revision, and so in one transaction. Deletes do not count: one operation may make many.</summary>
+    /// <summary>
+    /// The max number of puts in one revision, and so in one transaction. Deletes do not count, because one operation
+    /// may delete many keys.
+    /// </summary>
     public int MostPuts { get; }
 
-    /// <summary>The granted seconds by id.</summary>
+    /// <summary>The granted TTL of each lease in seconds, by lease id.</summary>
     public Dictionary<long, long> Leases { get; } = [];
 
     public AuthState Users { get; }
 
-    /// <summary>What etcd's HashKV gives at <see cref="Revision"/>, once <see cref="Kept"/> was read to its end.</summary>
+    /// <summary>
+    /// The hash that etcd's HashKV returns at <see cref="Revision"/>. It is set only once <see cref="Kept"/> has been
+    /// read to its end.
+    /// </summary>
     public uint Hash { get; private set; }
 
-    /// <summary>The records that the compaction keeps (S2), in order. The hash is of etcd's own bytes.</summary>
+    /// <summary>
+    /// Returns, in order, the records that the compaction keeps (rule S2). Meanwhile it computes <see cref="Hash"/>
+    /// from etcd's own bytes.
+    /// </summary>
     public IEnumerable<ImportedRecord> Kept()
     {
         uint sum = Crc32C.Append(Crc32C.Start, "key"u8);
@@ -103,12 +115,18 @@ internal sealed class EtcdSnapshot
         Hash = ~sum;
     }
 
-    /// <summary>Whether the compaction has kept a record of the key. If not, an older version of it is gone in etcd.</summary>
+    /// <summary>
+    /// Returns whether the compaction has kept a record of the key. If not, any older version of the key is gone in
+    /// etcd.
+    /// </summary>
     public bool HasSurvivor(ReadOnlySpan<byte> key) => keys.GetValueOrDefault(IdOf(key)).Survivor.Main > 0;
 
     private static UInt128 IdOf(ReadOnlySpan<byte> key) => XxHash128.HashToUInt128(key);
 
-    /// <summary>etcd goes on with a scheduled compaction when it starts, so that one counts.</summary>
+    /// <summary>
+    /// Returns the compacted revision, or -1. A compaction that is only scheduled counts too, because etcd continues it
+    /// when it starts.
+    /// </summary>
     private static long ReadCompacted(BoltFile file) =>
         file.Bucket("meta")
             .Where(pair =>
@@ -119,7 +137,10 @@ internal sealed class EtcdSnapshot
             .DefaultIfEmpty(-1)
             .Max();
 
-    /// <summary>Big-endian main, '_', big-endian sub. A 't' follows for a tombstone.</summary>
+    /// <summary>
+    /// Decodes the position of a record from its key in bbolt: the main revision in big-endian, '_', and the
+    /// sub-revision in big-endian. A 't' follows for a tombstone.
+    /// </summary>
     private static RecordKey PlaceOf(ReadOnlySpan<byte> place) =>
         (place.Length == RevisionBytes || place is { Length: RevisionBytes + 1 } and [.., (byte)'t'])
         && place[8] == '_'
@@ -176,10 +197,11 @@ internal sealed class EtcdSnapshot
         history = new(survivor, isHistory, record.Create, record.Version);
     }
 
-    /// <param name="Survivor">The one record that the compaction keeps; zeros if there is none.</param>
-    /// <param name="HasLater">It has records above the compacted revision.</param>
-    /// <param name="Create">Of its newest record.</param>
-    /// <param name="Version">Of its newest record.</param>
+    /// <summary>What the reader remembers about one key.</summary>
+    /// <param name="Survivor">The one record that the compaction keeps, or zeros if there is none.</param>
+    /// <param name="HasLater">Whether the key has records above the compacted revision.</param>
+    /// <param name="Create">The create revision of its newest record.</param>
+    /// <param name="Version">The version of its newest record.</param>
     [StructLayout(LayoutKind.Auto)]
     private readonly record struct KeyHistory(RecordKey Survivor, bool HasLater, long Create, long Version);
 }

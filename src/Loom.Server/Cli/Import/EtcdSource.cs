@@ -6,7 +6,7 @@ using Loom.Server.Cli.Client;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>What an import reads of a running etcd.</summary>
+/// <summary>Makes the calls with which an import reads a running etcd.</summary>
 internal sealed class EtcdSource(ImportCalls client, CommandSession session)
 {
     private const int LeasesAtOnce = 32;
@@ -14,10 +14,13 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
 
     public ImportCalls Client => client;
 
-    /// <summary>Linearizable: the member that responds has everything up to the header's revision.</summary>
+    /// <summary>
+    /// Returns the header of a linearizable read, with etcd's cluster id and current revision. The member that responds
+    /// has everything up to that revision.
+    /// </summary>
     public async Task<ResponseHeader> HeaderAsync() => (await client.RunAsync(one => RangeAsync(one, Probe(0)))).Header;
 
-    /// <summary>The number of keys at a revision; null: it is compacted.</summary>
+    /// <summary>Returns the number of keys at a revision, or null if that revision is compacted.</summary>
     public async Task<long?> CountAsync(long revision)
     {
         RangeRequest all = Probe(revision);
@@ -25,7 +28,10 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
         return (await TryRangeAsync(all))?.Count;
     }
 
-    /// <summary>The compacted revision, if it lies in a range; else the nearest end. No call returns it cheaply.</summary>
+    /// <summary>
+    /// Finds etcd's compacted revision by a binary search, because no call returns it cheaply. If it lies outside the
+    /// given range, the nearer end of the range is returned.
+    /// </summary>
     public async Task<long> CompactedAsync(long low, long high)
     {
         if (await TryRangeAsync(Probe(Math.Max(1, low))) is not null)
@@ -45,7 +51,7 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
     public Task<SnapshotFile> DownloadAsync() =>
         client.RunAsync(async one =>
         {
-            // So the member does not lag behind what an earlier run has imported.
+            // Read first, so that this member's snapshot is not behind what an earlier run has imported.
             await ReachAsync(one);
             using ResponseStream<SnapshotResponse> call = await one.StreamAsync(
                 (invoker, options) => new Maintenance.MaintenanceClient(invoker).Snapshot(new(), options)
@@ -69,7 +75,10 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
             }
         });
 
-    /// <summary>The granted seconds of the leases of now. Only those that are not known yet are asked for.</summary>
+    /// <summary>
+    /// Returns the granted TTL in seconds of each lease that exists now. It asks etcd only for those that are not in
+    /// <paramref name="known"/>.
+    /// </summary>
     public async Task<Dictionary<long, long>> LeasesAsync(Dictionary<long, long> known)
     {
         LeaseLeasesResponse all = await client.CallAsync(
@@ -92,7 +101,10 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
         return leases;
     }
 
-    /// <summary>The revision counts changes of users and roles, but not the enabling. Null: etcd 3.4 does not tell it.</summary>
+    /// <summary>
+    /// Returns etcd's auth revision and whether authentication is enabled, or null for etcd 3.4, which lacks that call.
+    /// The revision counts changes of users and roles, but not the enabling.
+    /// </summary>
     public async Task<(long Revision, bool IsEnabled)?> AuthAsync()
     {
         try
@@ -108,7 +120,9 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
         }
     }
 
-    /// <summary>Returns when the client's server has a leader, and all that was acknowledged until now.</summary>
+    /// <summary>
+    /// Waits until the client's etcd server has a leader, and has every write that was acknowledged until now.
+    /// </summary>
     public static Task ReachAsync(CommandClient etcd) => RangeAsync(etcd, Probe(0));
 
     private static Task<RangeResponse> RangeAsync(CommandClient etcd, RangeRequest request) =>

@@ -9,7 +9,10 @@ using Permission = Loom.Administration.Permission;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>The users and roles of a snapshot of etcd, as Loom holds them. Both hash passwords with bcrypt.</summary>
+/// <summary>
+/// Converts the users and roles in a snapshot of etcd into Loom's form. Passwords carry over, because both hash them
+/// with bcrypt.
+/// </summary>
 internal static class EtcdUsers
 {
     public static AuthState Read(BoltFile file)
@@ -49,7 +52,10 @@ internal static class EtcdUsers
             [.. user.Roles.Distinct().Order(StringComparer.Ordinal)]
         );
 
-    /// <summary>etcd may hold a range twice, or one without keys. Loom holds each range once, and permits the same.</summary>
+    /// <summary>
+    /// Converts a role so that it permits the same. etcd may list a range twice, or a range without keys. Loom holds
+    /// each range once, and no empty one.
+    /// </summary>
     private static AuthRole Role(StoredRole role)
     {
         List<Permission> permissions =
@@ -68,11 +74,17 @@ internal static class EtcdUsers
         return new(role.Name.ToStringUtf8(), permissions);
     }
 
-    /// <summary>No key is empty, so a range from the empty key begins at the least one.</summary>
+    /// <summary>
+    /// Returns the start of a permission's range. No key is empty, so a range from the empty key starts at the smallest
+    /// key.
+    /// </summary>
     private static ByteString Start(ByteString key, ByteString end) =>
         key.IsEmpty && !end.IsEmpty ? ByteString.CopyFrom(0) : key;
 
-    /// <summary>The members decode it so, and would refuse the last step.</summary>
+    /// <summary>
+    /// Checks the state against Loom's limits by encoding and decoding it. The members decode it in the same way, and
+    /// would otherwise refuse the last step of the import.
+    /// </summary>
     private static AuthState Checked(AuthState state)
     {
         try

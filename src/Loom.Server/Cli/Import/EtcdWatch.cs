@@ -5,18 +5,21 @@ using Loom.Server.Cli.Client;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>
-/// All changes of etcd above a revision, in whole revisions. It is read only when a change is known to exist, so silence
-/// is a failure. Meanwhile HTTP/2's flow control bounds what waits.
-/// </summary>
+/// <summary>Watches all changes of etcd after a revision, and returns them in whole revisions.</summary>
+/// <remarks>
+/// It is read only when a change is known to exist, so silence counts as a failure. Between reads, HTTP/2's flow
+/// control bounds what is buffered.
+/// </remarks>
 internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
 {
     private ResponseStream<WatchResponse>? call;
 
-    /// <summary>All changes up to here were returned.</summary>
+    /// <summary>The revision up to which all changes have been returned.</summary>
     public long Revision { get; private set; } = revision;
 
-    /// <summary>The changes of at least one revision. Null: etcd has compacted the next one.</summary>
+    /// <summary>
+    /// Returns the changes of at least one revision, or null if etcd has compacted the next revision.
+    /// </summary>
     public Task<List<Event>?> NextAsync() =>
         client.RunAsync(async one =>
         {
@@ -38,7 +41,9 @@ internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
         call = null;
     }
 
-    /// <summary>Sends the one request of the stream. A failure of that also ends the responses.</summary>
+    /// <summary>
+    /// Sends the stream's only request, and returns its responses. If sending fails, the responses end too.
+    /// </summary>
     private static AsyncServerStreamingCall<WatchResponse> Begin(
         AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch,
         WatchCreateRequest request
@@ -54,7 +59,8 @@ internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
     {
         await EtcdSource.ReachAsync(one);
 
-        // From the last known revision: a compaction at the next one may have dropped its deletes without a word.
+        // Start at the last known revision, and not the next one. A compaction at the next one may have dropped its
+        // deletes silently.
         WatchCreateRequest all = new()
         {
             Key = ByteString.CopyFrom(0),
@@ -86,7 +92,7 @@ internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
             events.AddRange(response.Events.Where(change => change.Kv.ModRevision > Revision));
             if (!response.Fragment && events is [var first, ..])
             {
-                // A watch that fell behind may pass over a revision that was compacted meanwhile.
+                // Check for a gap, because a watch that fell behind may skip a revision that was compacted meanwhile.
                 bool follows = first.Kv.ModRevision == Revision + 1;
                 Revision = events[^1].Kv.ModRevision;
                 return follows ? events : null;

@@ -4,17 +4,24 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// Watches etcd from the switch until it has stopped (I3). One <c>etcdctl alarm disarm</c> ends the fence, and its
-/// alarm invites that. The watch raises the fence again, and reports each write that etcd has taken.
+/// Watches etcd from the switch until it has stopped, to make sure that it takes no more writes (rule I3).
 /// </summary>
+/// <remarks>
+/// One <c>etcdctl alarm disarm</c> lifts the fence, and an operator who sees the alarm is tempted to run it. So this
+/// class raises the fence again, and reports any write that etcd has taken.
+/// </remarks>
 internal sealed class FenceWatch(EtcdSource source, EtcdFence fence, CommandSession session)
 {
-    /// <summary>One broken connection does not show that all members have stopped.</summary>
+    /// <summary>
+    /// How many polls in a row must find etcd gone. One broken connection does not show that all members have stopped.
+    /// </summary>
     private const int SilentRounds = 8;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    /// <param name="cluster">etcd's id. Another cluster may take its addresses, and must get no alarm.</param>
+    /// <summary>Polls etcd until it has stopped, or the user interrupts the command.</summary>
+    /// <param name="cluster">The id of the etcd cluster. Another cluster may take over its addresses, and must get no
+    /// alarm.</param>
     /// <param name="switched">The last revision of etcd that Loom has.</param>
     /// <exception cref="CommandException">etcd has taken a write.</exception>
     public async Task RunAsync(ulong cluster, long switched)

@@ -6,16 +6,16 @@ using Loom.Server.Cli.Client;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// Repeats a step of an import while members fail or elect. A step may be a whole download, and each may be repeated.
-/// The client chooses the server.
+/// Retries a step of an import while members fail or elect a leader. A step may be a whole download, and must be safe
+/// to repeat. The client chooses the server.
 /// </summary>
-/// <param name="client">Of etcd or of Loom.</param>
-/// <param name="session">Is told once of each break.</param>
+/// <param name="client">The client of etcd or of Loom.</param>
+/// <param name="session">The session, which gets one note for each outage.</param>
 internal sealed class ImportCalls(CommandClient client, CommandSession session)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a step is repeated. Endpoints that have never responded are not tried again.</summary>
+    /// <summary>How long a step is retried. Endpoints that have never responded are not retried.</summary>
     public TimeSpan RetryFor { get; set; } = client.Timeout;
 
     public CommandClient Client => client;

@@ -6,7 +6,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary><c>loom import</c>: the state of etcd into a new cluster, with its revisions (decision 0071).</summary>
+/// <summary>
+/// Defines <c>loom import</c>, which copies the state of etcd into a new cluster, with its revisions (decision 0071).
+/// </summary>
 internal static class ImportCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -97,13 +99,15 @@ internal static class ImportCommand
         EtcdSnapshot snapshot = file.Read(needsHash, session);
         SnapshotCopy copy = new(snapshot, target, session);
 
-        // An earlier run may have proved the copy and raised the revision. Then nothing is copied, and the raise stays.
+        // An earlier run may have verified the copy and raised the revision. Then nothing is copied, and the revision
+        // stays raised.
         await copy.RunAsync(file.Id, static () => Task.CompletedTask);
         await target.GrantAsync(snapshot.Leases);
         long keys = (await target.StatusAsync()).Keys;
         ImportProof.Require("number of keys", snapshot.Revision, snapshot.LiveKeys, keys);
 
-        // etcd may have gone on after the file, so its clients may know later revisions (I4).
+        // Raise the revision, because etcd may have taken more writes after the file was saved, and its clients may
+        // know those revisions (rule I4).
         long revision = Math.Max(snapshot.Revision + bump, target.Next.Main);
         ImportOutput done = ImportOutput.Of(snapshot, copy.Users, revision, keys, snapshot.Leases.Count);
         if (revision > snapshot.Revision)
@@ -126,7 +130,7 @@ internal static class ImportCommand
         CommandSession session
     )
     {
-        // Neither flags nor variables count: they are for Loom, and its password must not go to etcd.
+        // Ignore the connection flags and variables here. They are for Loom, and its password must not go to etcd.
         Connection connection = from.Contains(':', StringComparison.Ordinal)
             ? new() { Endpoints = from }
             : new ContextFile(session.Context.Environment).Read().Find(from);

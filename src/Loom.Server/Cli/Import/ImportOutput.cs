@@ -3,7 +3,7 @@ using Loom.Store.State;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>What a finished import has brought. The hash is etcd's HashKV at the revision of the snapshot.</summary>
+/// <summary>The JSON output of a finished import. The hash is etcd's HashKV at the revision of the snapshot.</summary>
 internal sealed record ImportOutput(
     long Revision,
     long CompactRevision,
@@ -15,7 +15,7 @@ internal sealed record ImportOutput(
     uint Hash
 ) : IJsonOutput
 {
-    /// <summary>How long neither etcd nor Loom took writes. Null: the source was a file.</summary>
+    /// <summary>How long neither etcd nor Loom took writes, or null if the source was a file.</summary>
     public long? PauseMilliseconds { get; init; }
 
     public static ImportOutput Of(EtcdSnapshot snapshot, AuthState users, long revision, long keys, long leases) =>

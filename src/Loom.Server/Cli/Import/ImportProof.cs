@@ -1,8 +1,12 @@
 namespace Loom.Server.Cli.Import;
 
+/// <summary>Checks that Loom's copy agrees with etcd.</summary>
 internal static class ImportProof
 {
-    /// <exception cref="CommandException">They differ.</exception>
+    /// <summary>
+    /// Throws unless a figure, such as a hash or the number of keys, is the same in etcd and in Loom.
+    /// </summary>
+    /// <exception cref="CommandException">The two figures differ.</exception>
     public static void Require(string what, long revision, long ofEtcd, long ofLoom)
     {
         if (ofEtcd != ofLoom)

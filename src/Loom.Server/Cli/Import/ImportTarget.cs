@@ -8,10 +8,15 @@ using ImportService = Loom.Client.Protos.Admin.Import.ImportClient;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>The cluster of Loom, for one run of an import. It gathers records into steps, and has one step under way.</summary>
+/// <summary>
+/// The Loom cluster that one run of an import writes to. It batches records into steps, and has at most one step in
+/// flight.
+/// </summary>
 internal sealed class ImportTarget(ImportCalls client)
 {
-    /// <summary>What a step takes beside its records, with the longest name of a caller.</summary>
+    /// <summary>
+    /// The bytes that a step needs in addition to its records, if the caller has the longest possible name.
+    /// </summary>
     public const int FrameBytes = 512;
 
     private const int StepBytes = 1 << 20;
@@ -28,10 +33,12 @@ internal sealed class ImportTarget(ImportCalls client)
 
     public bool HasBegun { get; private set; }
 
-    /// <summary>The place behind the last record that the cluster has, or that is on its way.</summary>
+    /// <summary>The position after the last record that the cluster has, or that is on its way there.</summary>
     public RecordKey Next { get; private set; }
 
-    /// <summary>The source's compacted revision, which goes with each step.</summary>
+    /// <summary>
+    /// The source's compacted revision, which is sent with each step of records. It is -1 if there is none.
+    /// </summary>
     public long Compacted { get; set; } = -1;
 
     public static bool IsRefusal(CommandException exception) =>
@@ -48,7 +55,8 @@ internal sealed class ImportTarget(ImportCalls client)
                 ]
         ).Any(code => exception.Code == LoomError.NameOf(code));
 
-    /// <exception cref="TakenOverException">This run has begun, and another one has taken over.</exception>
+    /// <summary>Returns the cluster's status of the import.</summary>
+    /// <exception cref="TakenOverException">This run had started, and another one has taken over.</exception>
     public async Task<ImportStatusResponse> StatusAsync()
     {
         try
@@ -67,7 +75,10 @@ internal sealed class ImportTarget(ImportCalls client)
         }
     }
 
-    /// <summary>From now on the cluster takes only this run's steps.</summary>
+    /// <summary>
+    /// Starts this run, and returns the status from which it continues. From now on the cluster accepts only this run's
+    /// steps.
+    /// </summary>
     public async Task<ImportStatusResponse> BeginAsync(ulong source)
     {
         await ApplyAsync(new ImportBegin(Run, source));
@@ -78,7 +89,10 @@ internal sealed class ImportTarget(ImportCalls client)
         return status;
     }
 
-    /// <summary>A record that the cluster has already is passed over.</summary>
+    /// <summary>
+    /// Adds a record to the next step, after sending that step if it is full. A record that the cluster already has is
+    /// skipped.
+    /// </summary>
     public async ValueTask AddAsync(ImportedRecord record)
     {
         if (new RecordKey(record.Main, record.Sub).CompareTo(Next) < 0)
@@ -97,7 +111,7 @@ internal sealed class ImportTarget(ImportCalls client)
         Next = new(record.Main, record.Sub + 1);
     }
 
-    /// <summary>Returns when all records are acknowledged.</summary>
+    /// <summary>Sends the remaining records, and waits until all are acknowledged.</summary>
     public async Task FlushAsync()
     {
         if (records.Count > 0)
@@ -127,7 +141,7 @@ internal sealed class ImportTarget(ImportCalls client)
 
     public Task FinishAsync(long revision, byte[] users) => ApplyAsync(new ImportFinish(Run, revision, users));
 
-    /// <summary>The live keys that match.</summary>
+    /// <summary>Returns the cluster's live keys that match the predicate.</summary>
     public async Task<List<ByteString>> KeysAsync(Func<ByteString, bool> which)
     {
         List<ByteString> found = [];
@@ -144,7 +158,10 @@ internal sealed class ImportTarget(ImportCalls client)
         return found;
     }
 
-    /// <summary>etcd's HashKV. It reads the whole state, so it gets more time than other calls.</summary>
+    /// <summary>
+    /// Returns the cluster's hash at a revision, as etcd's HashKV computes it. That reads the whole state, so it gets a
+    /// longer timeout than other calls.
+    /// </summary>
     public async Task<uint> HashAsync(long revision)
     {
         HashKVResponse response = await client.CallAsync(
@@ -183,7 +200,8 @@ internal sealed class ImportTarget(ImportCalls client)
         }
         catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.NoSpace))
         {
-            // The member advises deletes and a compaction, which an import refuses.
+            // Replace the member's advice to delete keys and compact, because the cluster refuses both during an
+            // import.
             throw CommandException.Failure(
                 "the cluster has no space for more of etcd's data. What was copied stays",
                 "see loom status; free disk space or run loom config set quota SIZE, and then run the import again"

@@ -3,17 +3,26 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>An import from a running etcd: a snapshot, the changes since, and at last the switch (I3).</summary>
+/// <summary>
+/// Imports from a running etcd. It copies a snapshot, then the changes since, and finally switches the writes from etcd
+/// to Loom (rule I3).
+/// </summary>
+/// <remarks>
+/// For the switch, it fences etcd (<see cref="EtcdFence"/>), copies and verifies the last changes, and opens Loom. etcd
+/// and Loom must never both take writes, so this run lifts its fence only if it knows that Loom has not opened.
+/// </remarks>
 internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarget target, CommandSession session)
 {
     private const int MaxSnapshots = 3;
     private const int MaxRounds = 10;
     private static readonly TimeSpan ShortRound = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The id of the cluster that is copied; 0 before the first call.</summary>
+    /// <summary>The id of the etcd cluster that is copied. It is 0 before the first call to etcd.</summary>
     public ulong EtcdCluster { get; private set; }
 
-    /// <summary>Ends only with an exception.</summary>
+    /// <summary>
+    /// Copies etcd, and keeps following its changes without switching. It ends only with an exception.
+    /// </summary>
     public async Task<ImportOutput> FollowAsync()
     {
         try
@@ -22,7 +31,8 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         }
         catch (CommandException exception) when (target.HasBegun && ImportTarget.AsksForUser(exception))
         {
-            // A switch has brought etcd's users, so Loom no longer says which run it serves. The fence does.
+            // If another run has switched, Loom now has etcd's users and no longer tells us which run it serves. A
+            // fence in etcd shows whether that has happened.
             if (await fence.FindAsync() is [])
             {
                 throw;
@@ -74,7 +84,10 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         );
     }
 
-    /// <summary>Null: the snapshot is too old.</summary>
+    /// <summary>
+    /// Downloads a snapshot of etcd, and copies it into the cluster. Returns null if the snapshot is too old, because
+    /// the cluster is already compacted further.
+    /// </summary>
     private async Task<(EtcdSnapshot Snapshot, SnapshotCopy Copy)?> CopyAsync()
     {
         ulong cluster = EtcdCluster = (await source.HeaderAsync()).ClusterId;
@@ -97,7 +110,10 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         }
     }
 
-    /// <summary>Does all that takes time while etcd still serves. Returns etcd's leases; null: a new snapshot is needed.</summary>
+    /// <summary>
+    /// Does all the slow work of a switch while etcd still takes writes. Returns etcd's leases, or null if a new
+    /// snapshot is needed.
+    /// </summary>
     private async Task<Dictionary<long, long>?> NearAsync(EtcdFollower follower, EtcdSnapshot snapshot)
     {
         if (!await follower.CatchUpAsync() || await source.CountAsync(follower.Revision) is not { } keys)
@@ -131,7 +147,7 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         SnapshotCopy copy
     )
     {
-        // No client can write now, so a failure must not last.
+        // No client can write during the switch, so retry only briefly.
         source.Client.RetryFor = target.Client.RetryFor = session.Client.Timeout;
         long began = Stopwatch.GetTimestamp();
         long keys;
@@ -172,7 +188,10 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         };
     }
 
-    /// <summary>etcd gets its writes back only if the cluster is known to have refused. Else both might take writes.</summary>
+    /// <summary>
+    /// Opens Loom for clients. If that fails, etcd's fence is lifted only if Loom is known to have refused, because
+    /// otherwise both might take writes.
+    /// </summary>
     private async Task FinishAsync(long revision, byte[] users)
     {
         try

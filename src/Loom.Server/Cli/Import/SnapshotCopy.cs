@@ -5,18 +5,22 @@ using Loom.Store.State;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>Brings the cluster to the state of a snapshot, from wherever an earlier run has stopped.</summary>
+/// <summary>
+/// Copies a snapshot of etcd into the cluster, and continues from wherever an earlier run has stopped.
+/// </summary>
 internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, CommandSession session)
 {
     public static readonly TimeSpan RetryFor = TimeSpan.FromMinutes(10);
 
-    /// <summary>Those of the snapshot that come along.</summary>
+    /// <summary>The users and roles of the snapshot that are imported.</summary>
     public AuthState Users { get; private set; } = snapshot.Users;
 
-    /// <summary>What the last step carries.</summary>
+    /// <summary>
+    /// The encoded <see cref="Users"/> for the last step of the import. It is empty if there are no users and no roles.
+    /// </summary>
     public byte[] EncodedUsers => Users is { Users.Count: 0, Roles.Count: 0 } ? [] : Users.Encode();
 
-    /// <summary>The cluster must be new, or hold an unfinished import of the same source.</summary>
+    /// <summary>Throws unless the cluster is new, or holds an unfinished import from the same source.</summary>
     public static void RequireTarget(ImportStatusResponse status, ulong source)
     {
         if (status.Running && status.Source != source)
@@ -36,7 +40,12 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
         }
     }
 
-    /// <summary>Copies, and proves the copy. False: the cluster is compacted further, so it needs a newer snapshot.</summary>
+    /// <summary>
+    /// Copies the snapshot, and verifies the copy by its hash. It calls <paramref name="begun"/> once this run has
+    /// taken over the cluster.
+    /// </summary>
+    /// <returns>False if the cluster is compacted further than the snapshot, so that a newer snapshot is
+    /// needed.</returns>
     public async Task<bool> RunAsync(ulong source, Func<Task> begun)
     {
         ImportStatusResponse status = await target.StatusAsync();
@@ -76,7 +85,7 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
 
     private void ChooseUsers(ImportStatusResponse status)
     {
-        // Every caller of an open etcd could have added a user with the role root.
+        // Do not trust the users of an etcd without authentication: any caller could have added one with the role root.
         if (status.UsersEnabled && !Users.IsEnabled && EncodedUsers.Length > 0)
         {
             session.Note(
@@ -117,7 +126,9 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
         }
     }
 
-    /// <param name="deleted">Keys that etcd has deleted during a break. Its compaction has dropped their tombstones.</param>
+    /// <summary>Sends the records of the snapshot that the cluster lacks, and then compacts the cluster.</summary>
+    /// <param name="deleted">The keys that etcd has deleted since an interrupted run, and whose tombstones its
+    /// compaction has dropped.</param>
     private async Task CopyAsync(List<ByteString> deleted)
     {
         long resumed = target.Next.Main;
@@ -141,7 +152,10 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
         await target.CompactAsync();
     }
 
-    /// <summary>Behind the last record of the revision at which the break came. The compaction drops these too.</summary>
+    /// <summary>
+    /// Adds tombstones for these keys after the last record of the revision at which the earlier run stopped, and
+    /// clears the list. The compaction drops these tombstones too.
+    /// </summary>
     private async Task DeleteAsync(List<ByteString> keys)
     {
         foreach (ByteString key in keys)

@@ -7,14 +7,16 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Server.Cli.Import;
 
-/// <summary>A snapshot of etcd on this machine: a bbolt database, and the SHA-256 of it behind.</summary>
-/// <param name="file">Closed with this.</param>
-/// <param name="name">For messages.</param>
+/// <summary>A snapshot of etcd on this machine: a bbolt database, followed by its SHA-256.</summary>
+/// <param name="file">The open file, which this object closes.</param>
+/// <param name="name">The name of the snapshot in messages.</param>
 internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposable
 {
     public SafeFileHandle Handle => file;
 
-    /// <summary>Tells this file from others, once it was read.</summary>
+    /// <summary>
+    /// The start of the file's SHA-256, which tells this file from others. It is set by <see cref="Read"/>.
+    /// </summary>
     public ulong Id { get; private set; }
 
     public static SnapshotFile Open(string path)
@@ -30,7 +32,9 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
         return new(File.OpenHandle(path), path);
     }
 
-    /// <summary>A file without a name, so that no secret stays behind when the process is killed.</summary>
+    /// <summary>
+    /// Creates a temporary file that is already unlinked, so that no secret stays on disk if the process is killed.
+    /// </summary>
     public static SnapshotFile Temporary(string name)
     {
         string path = Path.GetTempFileName();
@@ -39,7 +43,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
         return new(file, name);
     }
 
-    /// <summary>Checks the hash and every record.</summary>
+    /// <summary>Checks the hash and every record, and returns the snapshot's state.</summary>
     /// <exception cref="CommandException">The file is damaged, or is no snapshot of etcd.</exception>
     public EtcdSnapshot Read(bool needsHash, CommandSession session)
     {

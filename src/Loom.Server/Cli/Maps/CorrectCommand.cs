@@ -9,7 +9,7 @@ using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary><c>loom map put</c>: an operator corrects one record.</summary>
+/// <summary>Defines <c>loom map put</c>, with which an operator corrects one record.</summary>
 internal static class CorrectCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -43,7 +43,10 @@ internal static class CorrectCommand
         });
     }
 
-    /// <summary>Says who indexes records that an operator has written. It says nothing for a map without indexes.</summary>
+    /// <summary>
+    /// Tells the operator that the application will index the written records afterwards. It prints nothing for a map
+    /// without indexes.
+    /// </summary>
     public static void NotePending(MapSession map, MapState state, string what)
     {
         if (state.Indexes.Count == 0)

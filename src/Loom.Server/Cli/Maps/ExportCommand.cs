@@ -4,7 +4,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary><c>loom map export</c>. <see cref="ExportFile"/> describes the format, and reads it.</summary>
+/// <summary>Defines <c>loom map export</c>. <see cref="ExportFile"/> describes the format, and reads it.</summary>
 internal static class ExportCommand
 {
     public static Command Create(CommandLineOptions common) =>

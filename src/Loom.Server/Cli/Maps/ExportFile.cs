@@ -10,8 +10,8 @@ internal sealed record ExportedRecord(byte[] Id, int Version, byte[] Value, Date
 
 /// <summary>
 /// Reads an export: an <see cref="ExportStartOutput"/>, a <see cref="RecordOutput"/> for each record, and an
-/// <see cref="ExportEndOutput"/>, each on one line. The last line shows that the file is whole. A file with neither a
-/// first nor a last line is a selection that an operator has made, for example with grep.
+/// <see cref="ExportEndOutput"/>, each on one line. The last line shows that the file is complete. A file with neither
+/// that first nor that last line is a selection that an operator has made, for example with grep.
 /// </summary>
 internal static class ExportFile
 {
@@ -44,7 +44,7 @@ internal static class ExportFile
         }
     }
 
-    /// <summary>Returns null at the end of the file.</summary>
+    /// <summary>Reads and parses the next line. Returns null at the end of the file.</summary>
     private static Line? ReadLine(StreamReader reader, string path, long number)
     {
         try
@@ -91,7 +91,10 @@ internal static class ExportFile
         return new Line(new ExportedRecord(RecordKeyText.Parse(key), version, ValueOf(line), expiresAt));
     }
 
-    /// <summary>The bytes count, because they are exact. But an edit of the readable value must not be ignored.</summary>
+    /// <summary>
+    /// Returns the value of a record's line. <c>value_base64</c> wins, because it is exact. But if the readable
+    /// <c>value</c> differs from it, this throws, so that an edit is not ignored.
+    /// </summary>
     private static byte[] ValueOf(JsonElement line)
     {
         byte[]? json = Property(line, "value") is { } value ? JsonMarshal.GetRawUtf8Value(value).ToArray() : null;

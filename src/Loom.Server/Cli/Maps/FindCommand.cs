@@ -7,13 +7,14 @@ using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary>
-/// <c>loom map find</c>. The entries of a pending record may be outdated, and only the application can compute new
-/// ones. So such a record is never listed as a match, and the command says that its list may be incomplete.
-/// </summary>
+/// <summary>Defines <c>loom map find</c>, which looks records up in an index.</summary>
+/// <remarks>
+/// A record that is not indexed yet (pending) may have outdated entries, and only the application can compute new ones.
+/// So such a record is never listed as a match, and the command says that its list may be incomplete.
+/// </remarks>
 internal static class FindCommand
 {
-    /// <summary>So many records are fetched with one call.</summary>
+    /// <summary>The number of records that one call fetches.</summary>
     private const int BatchRecords = 32;
 
     public static Command Create(CommandLineOptions common)
@@ -110,7 +111,10 @@ internal static class FindCommand
         }
     }
 
-    /// <summary>The definition names the type of each part, so a written value has only one reading here.</summary>
+    /// <summary>
+    /// Encodes a value that the user has written as the index stores it. The index's definition names the type of each
+    /// part, so the text is not ambiguous.
+    /// </summary>
     private static byte[] StoredValue(IndexDefinition index, string text)
     {
         string[] forms = index.Type.Split(", ");

@@ -9,7 +9,7 @@ using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary><c>loom map list</c>, <c>indexes</c> and <c>drop-index</c>.</summary>
+/// <summary>Defines <c>loom map list</c>, <c>loom map indexes</c> and <c>loom map drop-index</c>.</summary>
 internal static class IndexCommands
 {
     public static Command List(CommandLineOptions common)
@@ -90,7 +90,7 @@ internal static class IndexCommands
         });
     }
 
-    /// <summary>Names the first pending records, and counts the others.</summary>
+    /// <summary>Returns a text that names the first pending records of an index, and counts the others.</summary>
     public static string PendingText(MapState map, IndexStatus index)
     {
         string[] keys = map.PendingKeys(index);

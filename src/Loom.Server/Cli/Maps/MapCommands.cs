@@ -4,7 +4,10 @@ using Loom.AspNetCore.Records;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary><c>loom map</c>: the records of applications, for an operator who has none of their types.</summary>
+/// <summary>
+/// Defines <c>loom map</c>, which lets an operator work with the records of applications without having their .NET
+/// types.
+/// </summary>
 internal static class MapCommands
 {
     public static Command Create(CommandLineOptions common) =>

@@ -4,8 +4,10 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Maps;
 
+/// <summary>One map in the JSON output of <c>loom map list</c>.</summary>
 internal sealed record MapOutput(string Name, long Records, IEnumerable<IndexOutput> Indexes) : IJsonOutput;
 
+/// <summary>One index of a map, in JSON output.</summary>
 internal sealed record IndexOutput(
     string Name,
     string Id,
@@ -19,12 +21,12 @@ internal sealed record IndexOutput(
     string? Duplicates
 ) : IJsonOutput;
 
-/// <summary>A record, in every command and as a line of an export.</summary>
-/// <param name="Key">As people write it.</param>
+/// <summary>A record as every command prints it, and as one line of an export.</summary>
+/// <param name="Key">The record's key, as people write it.</param>
 /// <param name="Revision">The revision of its last write.</param>
 /// <param name="Version">The version of its type.</param>
 /// <param name="ExpiresAt">When its time to live ends, by the clock of this machine.</param>
-/// <param name="Value">Null if it is no JSON.</param>
+/// <param name="Value">The value, or null if it is not JSON.</param>
 /// <param name="ValueBase64">The stored bytes, unless they are exactly <paramref name="Value"/>.</param>
 internal sealed record RecordOutput(
     string Key,
@@ -35,15 +37,24 @@ internal sealed record RecordOutput(
     byte[]? ValueBase64
 ) : IJsonOutput;
 
-/// <summary>What <c>-o json</c> says about a list of records. <paramref name="Pending"/> records may be missing from it.</summary>
+/// <summary>
+/// The fields that stand beside a list of records with <c>-o json</c>. <paramref name="Pending"/> counts the records
+/// that are not indexed yet, and so may be missing from the list.
+/// </summary>
 internal sealed record RecordListOutput(long Revision, bool More, long? Pending) : IJsonOutput;
 
+/// <summary>
+/// The JSON output of a change to a map: its revision, and the indexes that the application must still update.
+/// </summary>
 internal sealed record MapChangeOutput(long Revision, IEnumerable<string>? PendingIndexes = null) : IJsonOutput;
 
+/// <summary>The first line of an export, with the name of the map and the revision at which it was read.</summary>
 internal sealed record ExportStartOutput(string ExportOf, long Revision) : IJsonOutput;
 
+/// <summary>The last line of an export. Its count of records shows that the file is complete.</summary>
 internal sealed record ExportEndOutput(long ExportedRecords) : IJsonOutput;
 
+/// <summary>The JSON output of <c>loom map import</c>, which counts the records by outcome.</summary>
 internal sealed record RecordImportOutput(long Written, long Unchanged, long Expired, long Kept) : IJsonOutput;
 
 /// <summary>Valid JSON on one line, which goes into the output as it is.</summary>

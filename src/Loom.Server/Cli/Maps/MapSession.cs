@@ -21,7 +21,10 @@ internal sealed class MapSession(CommandSession session, string name)
     public Task<MapState> ReadStateAsync() =>
         session.Client.ReadAsync(store => MapState.ReadAsync(store, Keys, ReadConsistency.Linearizable, Token));
 
-    /// <summary>As <see cref="ReadStateAsync"/>, but a mistyped name must not look like an empty map.</summary>
+    /// <summary>
+    /// Reads the map's state as <see cref="ReadStateAsync"/> does, but throws if the map has neither records nor
+    /// indexes. A mistyped name must not look like an empty map.
+    /// </summary>
     public async Task<MapState> RequireStateAsync() =>
         await ReadStateAsync() is var state and not { Records: 0, Indexes: [] }
             ? state
@@ -31,8 +34,11 @@ internal sealed class MapSession(CommandSession session, string name)
                 "loom map list shows the maps"
             );
 
-    /// <summary>Reads the one record that a written key can mean.</summary>
-    /// <exception cref="CommandException">There is none, or there are several.</exception>
+    /// <summary>
+    /// Reads the record with a key that the user has written. The text may have several readings, of which exactly one
+    /// must exist.
+    /// </summary>
+    /// <exception cref="CommandException">No such record exists, or several do.</exception>
     public async Task<KeyValue> RequireRecordAsync(string key, Revision at = default)
     {
         RangeQuery[] queries =
@@ -60,7 +66,10 @@ internal sealed class MapSession(CommandSession session, string name)
         };
     }
 
-    /// <summary>Finds an index by its name. While a deployment changes an index, two have one name, and the id decides.</summary>
+    /// <summary>
+    /// Finds an index by its name or its id. While a deployment changes an index, two indexes have the same name, and
+    /// the user must give the id.
+    /// </summary>
     public IndexStatus RequireIndex(MapState state, string index)
     {
         IndexStatus[] found = [.. state.Indexes.Where(one => one.Stored.Name == index || one.Stored.Id == index)];

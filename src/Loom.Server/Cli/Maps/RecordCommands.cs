@@ -6,7 +6,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary><c>loom map records</c>, <c>get</c> and <c>del</c>.</summary>
+/// <summary>Defines <c>loom map records</c>, <c>loom map get</c> and <c>loom map del</c>.</summary>
 internal static class RecordCommands
 {
     public static Option<long?> LimitOption(this Command command) =>

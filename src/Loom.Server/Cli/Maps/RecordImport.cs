@@ -7,8 +7,8 @@ using Loom.Store.Records;
 namespace Loom.Server.Cli.Maps;
 
 /// <summary>
-/// <c>loom map import</c>. It compares each record with the stored one and writes only what differs, under the condition
-/// that the stored one has not changed. So running it again continues an import that was cut off.
+/// Runs <c>loom map import</c>. It compares each record with the stored one and writes only what differs, on the
+/// condition that the stored one has not changed. So running it again continues an import that was interrupted.
 /// </summary>
 internal sealed class RecordImport(MapSession map, bool overwrites)
 {
@@ -48,7 +48,10 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         );
     }
 
-    /// <summary>Returns how many records the file has, and whether one has a version above 1. It writes nothing.</summary>
+    /// <summary>
+    /// Reads the whole file without writing anything. Returns how many records it has, and whether one has a version
+    /// above 1.
+    /// </summary>
     private static (long Total, bool HasVersions) Check(FileStream file, string path)
     {
         if (!file.CanSeek)
@@ -73,7 +76,9 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         }
     }
 
-    /// <summary>No batch has a key twice, because its writes have no order.</summary>
+    /// <summary>
+    /// Splits the records into batches. No batch has a key twice, because its writes run in no fixed order.
+    /// </summary>
     private static IEnumerable<List<ExportedRecord>> Batches(IEnumerable<ExportedRecord> records)
     {
         List<ExportedRecord> batch = [];
@@ -129,7 +134,10 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         return Report(state);
     }
 
-    /// <summary>Without this key, an application that knows only version 1 would overwrite newer records unread.</summary>
+    /// <summary>
+    /// Creates the key that marks the map as having records of later versions. Without it, an application that knows
+    /// only version 1 would overwrite newer records without reading them.
+    /// </summary>
     private Task<TransactionResult> MarkVersionsAsync() =>
         map.Session.Client.WriteAsync(store =>
             store.TransactAsync(

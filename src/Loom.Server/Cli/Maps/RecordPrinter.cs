@@ -9,12 +9,14 @@ namespace Loom.Server.Cli.Maps;
 /// <summary>Turns stored records into what the commands print.</summary>
 internal sealed class RecordPrinter(MapSession map, ILoomStore store)
 {
-    /// <summary>A table is for a person, and is kept in memory until its widths are known.</summary>
+    /// <summary>
+    /// The default number of rows in a table. A table is for a person, and stays in memory until its widths are known.
+    /// </summary>
     private const int TableRows = 100;
 
     private const int MaxKnownLeases = 10_000;
 
-    // Records that expire at about the same time share a lease.
+    // Caches when each lease ends, because records that expire at about the same time share a lease.
     private readonly Dictionary<LeaseId, DateTimeOffset> leaseEnds = [];
 
     public static string ValueText(RecordOutput record) =>
@@ -36,9 +38,10 @@ internal sealed class RecordPrinter(MapSession map, ILoomStore store)
     }
 
     /// <summary>Prints a list. Plain lines and JSON lines are printed as they arrive.</summary>
-    /// <param name="records">All that match.</param>
-    /// <param name="limit">The most records to show. Without it all are shown, unless the output is a table.</param>
-    /// <param name="head">What <c>-o json</c> says about the list.</param>
+    /// <param name="records">All records that match.</param>
+    /// <param name="limit">The max number of records to show. If it is null, all are shown, unless the output is a
+    /// table.</param>
+    /// <param name="head">The fields that stand beside the list with <c>-o json</c>.</param>
     /// <returns>How many records were printed.</returns>
     public async Task<long> PrintAsync(IAsyncEnumerable<KeyValue> records, long? limit, RecordListOutput head)
     {
@@ -90,7 +93,8 @@ internal sealed class RecordPrinter(MapSession map, ILoomStore store)
             leaseEnds.Clear();
         }
 
-        // The store rounds the time down, and so does the clock below. An imported record must not expire early.
+        // The store rounds the time down, and so does the clock below. We add two seconds, because an imported record
+        // must not expire early.
         LeaseState state = await store.Leases.GetAsync(lease, cancellationToken: map.Token);
         DateTimeOffset now = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds());
         leaseEnds[lease] = state.Exists ? now + state.Remaining + TimeSpan.FromSeconds(2) : now;

@@ -1,10 +1,12 @@
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>One key at the three points of a revert. It is null where it does not exist.</summary>
+/// <summary>
+/// One key at the three points in time that a revert compares. A state is null if the key does not exist then.
+/// </summary>
 /// <param name="Key">The key.</param>
-/// <param name="Good">Before the mistake.</param>
-/// <param name="Bad">At the end of the mistake.</param>
-/// <param name="Now">At present.</param>
+/// <param name="Good">The key's state before the mistake.</param>
+/// <param name="Bad">Its state at the end of the mistake.</param>
+/// <param name="Now">Its current state.</param>
 internal sealed record KeyStates(ReadOnlyMemory<byte> Key, KeyValue? Good, KeyValue? Bad, KeyValue? Now)
 {
     /// <summary>Whether the mistake has changed the key, and it is still not as it was.</summary>
@@ -12,7 +14,7 @@ internal sealed record KeyStates(ReadOnlyMemory<byte> Key, KeyValue? Good, KeyVa
 
     public bool WasWrittenLater => Bad?.ModRevision != Now?.ModRevision;
 
-    /// <summary>All keys of a range that exist at one of the points, in their order.</summary>
+    /// <summary>Returns, in key order, all keys of a range that exist at any of the three points.</summary>
     public static async IAsyncEnumerable<KeyStates> ReadAsync(KeyRange range, StoreAt good, StoreAt bad, StoreAt now)
     {
         await using Cursor goodKeys = new(good.ScanAsync(range));
@@ -34,7 +36,10 @@ internal sealed record KeyStates(ReadOnlyMemory<byte> Key, KeyValue? Good, KeyVa
 
     public static bool Expires(KeyValue? pair) => pair is not null && pair.Lease != LeaseId.None;
 
-    /// <summary>Whether a key expires belongs to its value. Which lease it has does not, because each renewal may change that.</summary>
+    /// <summary>
+    /// Returns whether two states have the same value, and both or neither expire. Which lease they have does not
+    /// count, because each renewal may change it.
+    /// </summary>
     private static bool HaveOneValue(KeyValue? one, KeyValue? other) =>
         one is null || other is null
             ? ReferenceEquals(one, other)

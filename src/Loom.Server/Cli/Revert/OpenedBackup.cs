@@ -2,14 +2,18 @@ using Loom.Server.Cli.Backups;
 
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>A backup as a store of its own, in a private temporary folder that is removed with this. It opens no port.</summary>
+/// <summary>
+/// A backup that is restored and opened as a store of its own, so that a revert can read it. The store opens no port,
+/// and lives in a private temporary folder that is deleted on disposal.
+/// </summary>
 internal sealed class OpenedBackup(DirectoryInfo folder, LoomStore store) : IAsyncDisposable
 {
     public LoomStore Store => store;
 
+    /// <summary>Restores the backup into a temporary folder, and opens it.</summary>
     /// <param name="name">A file, a URL, or - for standard input.</param>
-    /// <param name="keyFile">For an encrypted backup, or null.</param>
-    /// <param name="session">The command.</param>
+    /// <param name="keyFile">The key file for an encrypted backup, or null.</param>
+    /// <param name="session">The session of the command.</param>
     public static async Task<OpenedBackup> OpenAsync(string name, string? keyFile, CommandSession session)
     {
         using BackupInput input = await BackupInput.OpenAsync(name, session);

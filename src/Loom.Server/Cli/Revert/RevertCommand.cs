@@ -11,9 +11,13 @@ using StatusResponse = Loom.Client.Protos.Etcd.StatusResponse;
 namespace Loom.Server.Cli.Revert;
 
 /// <summary>
-/// <c>loom revert</c>: brings keys back to an earlier state, with ordinary writes (decision 0097). So watches, indexes, rights
-/// and the audit feed treat it as any other change, and a revert can itself be reverted.
+/// Runs <c>loom revert</c>, which brings keys back to an earlier state with ordinary writes (decision 0097). So
+/// watches, indexes, rights and the audit feed treat it like any other change, and a revert can itself be reverted.
 /// </summary>
+/// <remarks>
+/// <see cref="RevertPlan"/> first finds the writes. This class shows them, makes its safety checks, and asks the
+/// operator. Then <see cref="RevertRun"/> applies them.
+/// </remarks>
 internal sealed class RevertCommand
 {
     private readonly Command command = new(
@@ -60,7 +64,9 @@ internal sealed class RevertCommand
         return common.SetAction(revert.command, revert.RunOrExplainAsync);
     }
 
-    /// <summary>The command that undoes what has happened to a range between two revisions, and nothing later.</summary>
+    /// <summary>
+    /// Returns the command line that undoes what has happened to a range between two revisions, and nothing later.
+    /// </summary>
     public static string LineFor(string range, long before, long after) =>
         $"loom revert {range} --rev {before} --until-rev {after}";
 
@@ -89,7 +95,7 @@ internal sealed class RevertCommand
             ? await OpenedBackup.OpenAsync(name, backupKey.Path(parsed, session), session)
             : null;
 
-        // A change of leader must not end a revert half done.
+        // Turn retries on, so that a change of leader does not leave a revert half done.
         LoomClient store = await session.Client.KeepTryingAsync(token);
         StoreAt past = await session.Client.ReadAsync(_ => PastAsync(parsed, opened?.Store, store, token));
         StoreAt now = new(store, (await session.Client.ReadBarrierAsync()).Number, token);
@@ -161,7 +167,10 @@ internal sealed class RevertCommand
         );
     }
 
-    /// <summary>The records of a map, or the one that is named. That one may exist at only one of the points.</summary>
+    /// <summary>
+    /// Returns the range of all records of a map, or of the one record that the user has named. That record is looked
+    /// up at all three points, because it may exist at only one.
+    /// </summary>
     private async Task<KeyRange> RecordsAsync(ParseResult parsed, CommandSession session, StoreAt[] points)
     {
         if (range.IsOpen(parsed))
@@ -229,7 +238,13 @@ internal sealed class RevertCommand
         }
     }
 
-    /// <summary>No value shows whether it counts ids. An operator who names a single key knows what it is.</summary>
+    /// <summary>
+    /// Throws if a number in a range may go down, and the operator has not chosen with <c>--numbers</c> what to do.
+    /// </summary>
+    /// <remarks>
+    /// The number may be a counter of ids, and its value does not show that. An operator who names a single key knows
+    /// what it is, and need not choose.
+    /// </remarks>
     private void RequireChoice(ParseResult parsed, RevertPlan plan, KeyRange keys)
     {
         if (plan.LoweredNumber is { } key && !keys.IsSingle && parsed.GetValue(numbers) is null)
@@ -241,10 +256,12 @@ internal sealed class RevertCommand
         }
     }
 
-    /// <summary>
-    /// Near the quota, the revert's own writes would push out the history that it reads. If it were then cut off, the rest of
-    /// the keys would be lost for good. It needs its bytes twice, because history gives way before the quota is full.
-    /// </summary>
+    /// <summary>Throws if the state is too near its quota for the revert's writes.</summary>
+    /// <remarks>
+    /// Those writes would push out the history that the revert needs. If it were then interrupted, the remaining keys
+    /// would be lost for good. We require room for twice the bytes, because history is dropped before the quota is
+    /// full.
+    /// </remarks>
     private static async Task RequireRoomAsync(CommandSession session, long addedBytes)
     {
         StatusResponse status = await session.Client.ReadAsync(
@@ -261,7 +278,10 @@ internal sealed class RevertCommand
         }
     }
 
-    /// <summary>A backup still has what was erased after it, such as the data of a customer who has asked to be forgotten.</summary>
+    /// <summary>
+    /// Throws if the backup is older than the last <c>loom erase</c>. It would still have the erased values, such as
+    /// the data of a customer who has asked to be forgotten.
+    /// </summary>
     private static async Task RequireNoEraseAsync(CommandSession session, ILoomStore backup, ILoomStore cluster)
     {
         Task<string?> LastEraseAsync(ILoomStore store) =>

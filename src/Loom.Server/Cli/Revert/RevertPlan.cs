@@ -11,16 +11,25 @@ internal enum RevertAction
     Change,
     Delete,
 
-    /// <summary>It was written again after the mistake, and that write may be right.</summary>
+    /// <summary>The key stays, because it was written again after the mistake, and that write may be right.</summary>
     KeepWrittenLater,
 
-    /// <summary>It has or had a lease. To bring back a session or a lock, or to delete one that is held, would harm its holder.</summary>
+    /// <summary>
+    /// The key stays, because it has or had a lease. Bringing back a session or a lock, or deleting one that is held,
+    /// would harm its holder.
+    /// </summary>
     KeepExpiring,
 
-    /// <summary>It belongs to jobs or subscriptions. What those have done outside of the store cannot be reverted.</summary>
+    /// <summary>
+    /// The key stays, because it belongs to jobs or subscriptions. What those have done outside the store cannot be
+    /// reverted.
+    /// </summary>
     KeepLoomsOwn,
 
-    /// <summary>Its value is a number that would go down, and the operator has said that it may count ids.</summary>
+    /// <summary>
+    /// The key stays, because its value is a number that would go down, and the operator has said that it may count
+    /// ids.
+    /// </summary>
     KeepNumber,
 }
 
@@ -43,16 +52,16 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     public Dictionary<RevertAction, long> Counts { get; } =
         Enum.GetValues<RevertAction>().ToDictionary(one => one, _ => 0L);
 
-    /// <summary>The first keys of each action.</summary>
+    /// <summary>The first few keys of each action, to show to the operator.</summary>
     public List<(RevertAction Action, string Key)> Examples { get; } = [];
 
     /// <summary>The first key whose value is a number that goes down, or null if there is none.</summary>
     public string? LoweredNumber { get; private set; }
 
-    /// <summary>Numbers that would go down stay as they are.</summary>
+    /// <summary>Whether numbers that would go down stay as they are.</summary>
     public bool KeepsNumbers { get; init; }
 
-    /// <summary>It is false if the range has no key at any of the three points, as after a mistyped name.</summary>
+    /// <summary>Whether the range has a key at any of the three points. It has none after a mistyped name.</summary>
     public bool HasSeenKeys { get; private set; }
 
     public IEnumerable<RevertedMap> Maps => maps.Values;
@@ -71,7 +80,8 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
             RevertedMap? map =
                 part == MapPart.None || Backlog.HasKey(key.Key.Span) ? null : await MapAsync(key.Key[..nameLength]);
 
-            // The store writes the entries of indexes itself, and their definitions belong to the application.
+            // Of a map, revert only the records. The store writes the index entries itself, and the definitions belong
+            // to the application.
             if ((map is null || part == MapPart.Record) && !IsBookkeeping(key))
             {
                 await AddAsync(key, map);
@@ -83,7 +93,10 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
 
     public void Dispose() => Writes.Dispose();
 
-    /// <summary>A map's mark of versions must outlive every newer record, and its list of processes is about the present.</summary>
+    /// <summary>
+    /// Returns whether a key is bookkeeping of a map, which is not reverted. A map's version mark must outlive every
+    /// newer record, and its list of processes describes the present.
+    /// </summary>
     private static bool IsBookkeeping(KeyStates key) =>
         (key.Good is null && key.Key.Span.EndsWith("/.version"u8)) || key.Key.Span.IndexOf("/.processes/"u8) >= 0;
 
@@ -108,13 +121,20 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
             ? number
             : null;
 
-    /// <summary>A number that is deleted now may have grown before its delete, unless the mistake is that one delete.</summary>
+    /// <summary>
+    /// Returns whether reverting the key may lower a number in it. A number that is deleted now may have grown before
+    /// its delete, unless the mistake is that one delete.
+    /// </summary>
     private bool MayLowerNumber(KeyStates key) =>
         key.Now is null
             ? NumberIn(key.Good) is not null && (good.Store != now.Store || bad.Revision > good.Revision + 1)
             : (key.Good is null ? 0 : NumberIn(key.Good)) < NumberIn(key.Now);
 
-    /// <summary>The key must expire again if it did before, and only then. Returns null if its lease has ended since.</summary>
+    /// <summary>
+    /// Returns the lease that the reverted key gets, so that it expires if and only if it did before. That is its
+    /// current lease if it has one, and otherwise its old one. Returns null if it needs the old lease, and that has
+    /// ended.
+    /// </summary>
     private async Task<LeaseId?> LeaseForAsync(KeyStates key)
     {
         if (!KeyStates.Expires(key.Good))
@@ -181,7 +201,9 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
         waitingBytes = 0;
     }
 
-    /// <summary>Returns null for a map without indexes, whose records are as any other keys.</summary>
+    /// <summary>
+    /// Returns the map of this name, or null if it has no indexes. Its records are then reverted like any other keys.
+    /// </summary>
     private async ValueTask<RevertedMap?> MapAsync(ReadOnlyMemory<byte> name)
     {
         string id = Convert.ToHexString(name.Span);

@@ -58,6 +58,9 @@ internal static class RevertReport
         };
 }
 
+/// <summary>
+/// The JSON output of <c>loom revert</c>: the counts of the plan, what was written, and the command that undoes it.
+/// </summary>
 internal sealed record RevertOutput(
     long To,
     long Restored,

@@ -4,8 +4,8 @@ using Loom.Store.Model;
 namespace Loom.Server.Cli.Revert;
 
 /// <summary>
-/// Applies the writes of a plan, some hundreds in each transaction. A key that was written since the plan stays as it is.
-/// So the cluster can serve meanwhile, and running the command again continues a revert that was cut off.
+/// Applies the writes of a plan, some hundreds in each transaction. A key that was written since the plan stays as it
+/// is. So the cluster can serve meanwhile, and running the command again continues a revert that was interrupted.
 /// </summary>
 internal sealed class RevertRun(ILoomStore store, ProgressLine progress, CancellationToken token)
 {
@@ -13,16 +13,22 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
     private const int BatchBytes = 512 << 10;
     private const int MaxNamedKeys = 10;
 
-    /// <summary>Beyond this, a record whose unique value is taken is not tried again.</summary>
+    /// <summary>
+    /// The max number of deferred records. Beyond it, a record whose unique value is taken is not retried.
+    /// </summary>
     private const int MaxDeferred = 10_000;
 
-    // Records whose unique value another record has. That one may be reverted later, or swap its value with this one.
+    // Records to retry at the end, because another record has their unique value. That other record may be reverted
+    // later, or swap its value with this one.
     private readonly List<RevertWrite> deferred = [];
     private bool isLastTry;
 
     public long Written { get; private set; }
 
-    /// <summary>How many keys were written meanwhile, or are records whose unique value is taken.</summary>
+    /// <summary>
+    /// The number of keys that were not reverted, because they were written meanwhile, or are records whose unique
+    /// value is taken.
+    /// </summary>
     public long Conflicts { get; private set; }
 
     public List<string> ConflictKeys { get; } = [];
@@ -30,7 +36,10 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
     /// <summary>The revision of the last write, or 0 if there was none.</summary>
     public long LastRevision { get; private set; }
 
-    /// <summary>Whether the writes may take several transactions, so that a failure could leave only some of them applied.</summary>
+    /// <summary>
+    /// Returns whether the writes may need several transactions, so that a failure could leave only some of them
+    /// applied.
+    /// </summary>
     public static bool TakesSteps(WriteSpool writes) => writes.Count > BatchWrites || writes.AddedBytes > BatchBytes;
 
     public async Task ApplyAsync(RevertPlan plan)
@@ -72,7 +81,10 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
         yield return [.. batch];
     }
 
-    /// <summary>One write must not hold up the others, so a batch that is refused is tried in halves.</summary>
+    /// <summary>
+    /// Applies a batch. If it is refused, each half is retried separately, so that one bad write does not block the
+    /// others.
+    /// </summary>
     private async Task ApplyAsync(RevertWrite[] batch)
     {
         if (batch.Length == 0 || await TryAsync(batch) is not { } refusal)
@@ -103,7 +115,9 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
         }
     }
 
-    /// <summary>Returns null if the batch was applied, and 0 if a key has changed. Otherwise it returns the refusal.</summary>
+    /// <summary>Tries to apply a batch in one transaction.</summary>
+    /// <returns>Null if it was applied, the code 0 if a key has changed since the plan, and otherwise the code of the
+    /// refusal.</returns>
     private async Task<LoomErrorCode?> TryAsync(RevertWrite[] batch)
     {
         try

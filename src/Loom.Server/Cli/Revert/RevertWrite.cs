@@ -2,14 +2,18 @@ namespace Loom.Server.Cli.Revert;
 
 /// <summary>One write of a revert. It is applied only if its key is still as the plan has seen it.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="SeenRevision">Its last change, or 0 if it does not exist.</param>
-/// <param name="Value">What it gets, or null if it is deleted.</param>
+/// <param name="SeenRevision">The revision of the key's last change when the plan saw it, or 0 if the key did not
+/// exist.</param>
+/// <param name="Value">The value to put, or null to delete the key.</param>
 internal sealed record RevertWrite(ReadOnlyMemory<byte> Key, long SeenRevision, ReadOnlyMemory<byte>? Value)
 {
     /// <summary>The values of a record in the indexes of its map. They are empty for any other key.</summary>
     public ReadOnlyMemory<byte> IndexedValues { get; init; }
 
-    /// <summary>The lease that the key has now. It keeps that, so a revert never changes when something expires.</summary>
+    /// <summary>
+    /// The lease of the put, which is none unless the key had a lease before the mistake. A key that also has a lease
+    /// now keeps that one, so that its expiry does not move.
+    /// </summary>
     public LeaseId Lease { get; init; }
 
     public int Bytes => (2 * Key.Length) + (Value?.Length ?? 0) + IndexedValues.Length;

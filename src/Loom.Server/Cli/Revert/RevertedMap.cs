@@ -3,27 +3,34 @@ using Loom.Store.Rules;
 
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>
-/// Keeps the indexes of one map right. Only the application can run a selector. But the store has a list of each record's
-/// entries, and that list is in the history too. So a record comes back with the entries that it had.
-/// </summary>
+/// <summary>Keeps the indexes of one map correct during a revert.</summary>
+/// <remarks>
+/// Only the application can run an index's selector. But the store keeps a list of each record's index entries, and
+/// that list is in the history too. So a record comes back with the entries that it had.
+/// </remarks>
 internal sealed class RevertedMap
 {
     private readonly MapKeys keys;
     private readonly StoreAt good;
 
-    // The indexes whose entries of the past can be used. In any other, a record becomes pending, and the application indexes it.
+    // The indexes whose old entries can be reused. In any other index, a record becomes pending, and the application
+    // indexes it.
     private readonly List<string> reusable = [];
 
     private RevertedMap(MapKeys keys, StoreAt good) => (this.keys, this.good) = (keys, good);
 
-    /// <summary>Whether it had or has indexes. If not, its keys are plain keys that only look like those of a map.</summary>
+    /// <summary>
+    /// Whether the map had or has indexes. If not, its keys are plain keys that only look like those of a map.
+    /// </summary>
     public bool HasIndexes { get; private set; }
 
     /// <summary>Whether the application must index some of the records afterwards.</summary>
     public bool NeedsApplication { get; private set; }
 
-    /// <summary>The write that defines the indexes again, which a delete of the whole map has dropped. It is null if none is needed.</summary>
+    /// <summary>
+    /// The transaction that defines the indexes again after a delete of the whole map has dropped them. It is null if
+    /// none is needed.
+    /// </summary>
     public Transaction? Definitions { get; private set; }
 
     public static async Task<RevertedMap> ReadAsync(MapKeys keys, StoreAt good, StoreAt now)
@@ -33,7 +40,8 @@ internal sealed class RevertedMap
         List<KeyValue> newStates = await now.ScanAsync(keys.IndexStates).ToListAsync();
         map.HasIndexes = oldStates.Count + newStates.Count > 0;
 
-        // An index of a map without records is built. Beside records it would not be, so the application must define it then.
+        // Restore the definitions only if the map is empty now. An index of a map without records counts as built. With
+        // records it would not be built, so the application must define it.
         if (oldStates.Count > 0 && newStates.Count == 0 && await now.FirstKeysAsync([keys.Records]) is [null])
         {
             newStates = oldStates;
@@ -51,10 +59,11 @@ internal sealed class RevertedMap
         return map;
     }
 
-    /// <summary>Gives the puts of some records the values that those had in the indexes.</summary>
+    /// <summary>Returns the puts, each with the indexed values that its record had before the mistake.</summary>
     public async Task<IEnumerable<RevertWrite>> WithEntriesAsync(RevertWrite[] puts)
     {
-        // For each record its list, and then its mark in each index, which says that the list was outdated.
+        // For each record, read its list of entries, and then its pending mark in each index. A mark means that the
+        // list was outdated.
         KeyValue?[] found = await good.FirstKeysAsync(
             from put in puts
             let id = keys.IdOf(put.Key)

@@ -11,7 +11,7 @@ internal sealed record StoreAt(ILoomStore Store, long Revision, CancellationToke
     public IAsyncEnumerable<KeyValue> ScanAsync(KeyRange range) =>
         Scan.PairsAsync(new Reader(Store), Query(range) with { Limit = FirstStepKeys }, Token);
 
-    /// <summary>The first key of each range, or null where it has none.</summary>
+    /// <summary>Returns the first key of each range, without its value, or null for a range that has no key.</summary>
     public async Task<KeyValue?[]> FirstKeysAsync(IEnumerable<KeyRange> ranges)
     {
         RangeQuery[] queries =

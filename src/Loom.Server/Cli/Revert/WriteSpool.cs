@@ -3,10 +3,11 @@ using Loom.Store.Rules;
 
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>
-/// The writes of a revert in a private temporary file, which is gone when this is closed. They may be too many for memory.
-/// And they cannot be read again from the history later, because the revert's own writes may push that history out.
-/// </summary>
+/// <summary>Stores the writes of a revert in a private temporary file, which is deleted on disposal.</summary>
+/// <remarks>
+/// The writes may be too many for memory. And they cannot be read from the history again later, because the revert's
+/// own writes may push that history out.
+/// </remarks>
 internal sealed class WriteSpool : IDisposable
 {
     private readonly FileStream file = new(
@@ -23,7 +24,7 @@ internal sealed class WriteSpool : IDisposable
 
     public long Count { get; private set; }
 
-    /// <summary>By how many bytes these writes may make the state larger, at most.</summary>
+    /// <summary>An upper bound on the bytes that these writes add to the state.</summary>
     public long AddedBytes { get; private set; }
 
     public void Add(RevertWrite write)

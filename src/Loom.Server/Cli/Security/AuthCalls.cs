@@ -2,13 +2,13 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary>What the commands for users and roles share.</summary>
+/// <summary>The calls that the commands for users and roles share.</summary>
 internal static class AuthCalls
 {
-    /// <summary>The user who manages the others, and the role that may do everything.</summary>
+    /// <summary>The name of the user who manages the others, and of the role that may do everything.</summary>
     public const string Root = "root";
 
-    /// <summary>Makes one change, and says that it is done.</summary>
+    /// <summary>Makes one change to users or roles, prints that it is done, and returns the exit code.</summary>
     public static async Task<int> ChangeAuthAsync(
         this CommandSession session,
         AccessChangeOutput change,

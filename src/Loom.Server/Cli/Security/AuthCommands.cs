@@ -5,7 +5,7 @@ using static Loom.Server.Cli.Security.AuthCalls;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary><c>loom auth</c>.</summary>
+/// <summary>Defines <c>loom auth</c>, which turns authentication on or off.</summary>
 internal static class AuthCommands
 {
     public static Command Create(CommandLineOptions common) =>
@@ -16,7 +16,10 @@ internal static class AuthCommands
             common.SetAction(new("status", "Say whether authentication is enabled"), StatusAsync),
         };
 
-    /// <summary>Each step may be repeated, so a command that was cut off is simply run again.</summary>
+    /// <summary>
+    /// Creates <c>loom auth enable</c>. Each of its steps may be repeated, so a command that was interrupted can simply
+    /// be run again.
+    /// </summary>
     private static Command Enable(CommandLineOptions common)
     {
         Command command = new(
@@ -30,7 +33,8 @@ internal static class AuthCommands
             AuthNames users = await session.Client.ReadAsync(store => store.Auth.ListUsersAsync(stop));
             if (users.Names.Contains(Root))
             {
-                // Also with --quiet. Standard input is not read: it may be the rest of a script, or never end.
+                // Print this even with --quiet. Do not read standard input, which may be the rest of a script, or never
+                // end.
                 await session.Context.Error.WriteLineAsync(
                     "warning: the user root exists already, and its password is not changed"
                 );
@@ -52,7 +56,10 @@ internal static class AuthCommands
         });
     }
 
-    /// <summary>A root with neither a password nor a certificate would lock the operator out.</summary>
+    /// <summary>
+    /// Throws unless this command calls with root's certificate over TLS. A root with neither a password nor a
+    /// certificate would lock the operator out.
+    /// </summary>
     private static void RequireCertificateOfRoot(CommandSession session)
     {
         X509Certificate2? shown = session.Client.Tls.Handshakes.Certificate;

@@ -5,15 +5,17 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Security;
 
+/// <summary>One certificate in the output of <c>loom certs</c>.</summary>
 internal sealed record CertificateOutput(string File, string Name, string Expires, IReadOnlyList<string> Hosts)
     : IJsonOutput;
 
-/// <summary>Writes what the files of a CA's folder say.</summary>
+/// <summary>Prints the certificates in a CA's folder.</summary>
 internal static class CertificateTable
 {
-    /// <param name="data">Where to.</param>
+    /// <summary>Prints the file, the expiry and the hosts of each certificate.</summary>
+    /// <param name="data">The writer of the command's output.</param>
     /// <param name="path">The folder of the CA.</param>
-    /// <param name="names">Members and clients. Null: all, and the CAs.</param>
+    /// <param name="names">The members and clients to list, or null for all of them and the CAs.</param>
     public static void Write(DataWriter data, string path, IReadOnlyList<string>? names = null)
     {
         using AuthorityFolder authority = new(path);

@@ -5,7 +5,9 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary><c>loom certs</c>. No command here calls a member.</summary>
+/// <summary>
+/// Defines <c>loom certs</c>, which creates, renews and rotates certificates. None of its commands calls a member.
+/// </summary>
 internal sealed class CertsCommands(CommandLineOptions common)
 {
     private const string MemberHelp = "NAME=HOST,HOST: each name and address at which the member is called";

@@ -2,16 +2,18 @@ using System.Text;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary>The password that a user shall get. <c>--password</c> is another one: that of the caller.</summary>
+/// <summary>Reads the new password for a user. <c>--password</c> is a different one: that of the caller.</summary>
 internal static class NewPassword
 {
     private const int MaxBytes = 4096;
 
-    /// <summary>Asks twice on a terminal. Otherwise it is the one line of standard input.</summary>
-    /// <exception cref="CommandException">There is none, or the two differ.</exception>
+    /// <summary>
+    /// Returns the new password. On a terminal it asks twice, and otherwise it reads the only line of standard input.
+    /// </summary>
+    /// <exception cref="CommandException">The password is empty or too long, or the two entries differ.</exception>
     public static string Read(CommandSession session, string user)
     {
-        // Making the client may ask for the caller's own password, which belongs first.
+        // Create the client now, because it may ask for the caller's own password, and that prompt should come first.
         _ = session.Client;
         CommandContext context = session.Context;
         if (context.IsInputRedirected)

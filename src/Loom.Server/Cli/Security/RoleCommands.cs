@@ -4,7 +4,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary><c>loom role</c>.</summary>
+/// <summary>Defines <c>loom role</c>, which manages roles and their permissions.</summary>
 internal sealed class RoleCommands(CommandLineOptions common)
 {
     private readonly Argument<string> role = new("role") { Description = "the role" };

@@ -2,7 +2,9 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary>What a role permits. Each range is shown as <c>loom role revoke</c> takes it.</summary>
+/// <summary>
+/// A role with its permissions. Each range is printed in the form that <c>loom role revoke</c> accepts.
+/// </summary>
 internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Permissions)
 {
     /// <summary>The names of <see cref="PermissionKind"/>, in its order.</summary>
@@ -10,7 +12,7 @@ internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Pe
 
     public static async Task<RolePermissions> ReadAsync(CommandSession session, string role)
     {
-        // The role root need not be added, and what it was granted does not limit it.
+        // The role root exists without being added, and may do everything, whatever it was granted.
         if (role == AuthCalls.Root)
         {
             return new(role, [new Permission(PermissionKind.ReadWrite, KeyRange.All)]);

@@ -5,7 +5,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Security;
 
-/// <summary><c>loom user</c>.</summary>
+/// <summary>Defines <c>loom user</c>, which manages users, their passwords and their roles.</summary>
 internal sealed class UserCommands(CommandLineOptions common)
 {
     public static Command Create(CommandLineOptions common)
@@ -80,7 +80,10 @@ internal sealed class UserCommands(CommandLineOptions common)
         return ExitCode.Ok;
     }
 
-    /// <summary>Not the client's call: only this header makes the member refuse a user who has no password.</summary>
+    /// <summary>
+    /// Sets a user's password. It calls the RPC directly and not through Loom.Client's method, because only with an
+    /// extra header does the member refuse a user who has no password.
+    /// </summary>
     private static async Task<int> ChangePasswordAsync(CommandSession session, string name)
     {
         string password = NewPassword.Read(session, name);

@@ -5,16 +5,19 @@ using Loom.Server.Configuration;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// Handles <c>loom __complete WORD...</c>: what the last word may become, one <c>word TAB description</c> a line.
-/// It never asks a member, so the Tab key never waits for a network.
+/// Handles <c>loom __complete WORD...</c>, which prints the completions of the last word, one <c>word TAB
+/// description</c> per line. It never calls a member, so the Tab key never waits for a network.
 /// </summary>
 internal static class Candidates
 {
-    /// <summary>The first argument with which the scripts of <see cref="CompletionCommand"/> ask.</summary>
+    /// <summary>
+    /// The first argument with which the scripts of <see cref="CompletionCommand"/> call <c>loom</c>.
+    /// </summary>
     public const string Verb = "__complete";
 
-    /// <param name="output">Gets the lines.</param>
-    /// <param name="root">All commands.</param>
+    /// <summary>Prints the completions of the last word.</summary>
+    /// <param name="output">The writer that gets the lines.</param>
+    /// <param name="root">The root of all commands.</param>
     /// <param name="words">The words after <c>loom</c>. The last one is being typed, and may be empty.</param>
     public static void Write(TextWriter output, Command root, string[] words)
     {
@@ -32,7 +35,7 @@ internal static class Candidates
     {
         if (before is ["serve", ..])
         {
-            // It has a parser of its own, and none of the options of the client commands.
+            // loom serve has a parser of its own, and none of the options of the client commands.
             return SettingTable
                 .All.Where(setting => setting.Use == SettingUse.Works && typed.StartsWith('-'))
                 .Select(setting => ("--" + setting.Name, (string?)setting.Help))
@@ -63,7 +66,9 @@ internal static class Candidates
             : [];
     }
 
-    /// <returns>The command, its options, the option that still lacks its value, and how many arguments stand.</returns>
+    /// <summary>Follows the words that are already typed through the tree of commands.</summary>
+    /// <returns>The command, its options, the option that still lacks its value, and the number of arguments so
+    /// far.</returns>
     private static (Command, List<Option>, Option?, int) Walk(Command command, string[] words)
     {
         List<Option> options = [.. command.Options];
@@ -96,7 +101,10 @@ internal static class Candidates
     private static Option? Named(List<Option> options, string word) =>
         options.Find(option => option.Name == word || option.Aliases.Contains(word));
 
-    /// <summary>Those that the symbol names itself, or those that its help shows as <c>a|b|c</c>.</summary>
+    /// <summary>
+    /// Returns the possible values of an option or argument, each prefixed with <paramref name="start"/>. They are the
+    /// choices that its help shows as <c>a|b|c</c>, or else its own completions.
+    /// </summary>
     private static IEnumerable<(string, string?)> Values(Symbol symbol, string start) =>
         (
             symbol is Option { HelpName: { } choices } && choices.Contains('|', StringComparison.Ordinal)

@@ -30,12 +30,16 @@ internal sealed class ChildProcess : IDisposable
 
     public int Id { get; }
 
-    /// <summary>Its exit code; 128 and the number of the signal if one ended it.</summary>
+    /// <summary>
+    /// A task for the program's exit code, which is 128 plus the signal's number if a signal ended it.
+    /// </summary>
     public Task<int> Exited { get; }
 
+    /// <summary>Starts the user's program.</summary>
     /// <param name="program">What to run.</param>
-    /// <param name="variables">Added to loom's own. Null removes one.</param>
-    /// <param name="input">Its standard input; null: that of loom.</param>
+    /// <param name="variables">The environment variables to add to loom's own. A null value removes the
+    /// variable.</param>
+    /// <param name="input">The program's standard input, or null to share that of loom.</param>
     /// <param name="context">Says whether settings of the whole process may be changed.</param>
     /// <exception cref="CommandException">It cannot be started.</exception>
     public static ChildProcess Start(
@@ -69,7 +73,10 @@ internal sealed class ChildProcess : IDisposable
         }
     }
 
-    /// <summary>Windows has no signals: there, <see cref="Signals.Kill"/> ends the process and its children.</summary>
+    /// <summary>
+    /// Sends a signal to the program, unless it has ended. <see cref="Signals.Kill"/> ends the program and its
+    /// children, and is the only one that works on Windows, which has no signals.
+    /// </summary>
     public void Signal(int number)
     {
         if (Exited.IsCompleted)
@@ -89,7 +96,7 @@ internal sealed class ChildProcess : IDisposable
             }
             catch (Exception exception) when (exception is Win32Exception or AggregateException)
             {
-                // It belongs to another user. The caller sees that it does not end.
+                // The process belongs to another user. The caller will see that it does not end.
             }
         }
     }
@@ -97,8 +104,9 @@ internal sealed class ChildProcess : IDisposable
     public void Dispose() => process.Dispose();
 
     /// <summary>
-    /// A child inherits two things that are loom's own: the mask that makes new files private, and that .NET ignores
-    /// SIGPIPE. With the latter, the writer of a pipeline in the user's command would outlive its reader.
+    /// Starts a process without two settings that it would inherit from loom: the umask that makes new files private,
+    /// and .NET's ignoring of SIGPIPE. With SIGPIPE ignored, the writer of a pipeline in the user's command would
+    /// outlive its reader.
     /// </summary>
     private static Process StartAsShellsDo(ProcessStartInfo start)
     {

@@ -4,12 +4,14 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// <c>loom completion SHELL</c>. The scripts know no command: they ask the program (<see cref="Candidates"/>), so an
-/// installed script never gets old. Where the program offers nothing, the shell offers file names.
+/// Defines <c>loom completion SHELL</c>, which prints a script for Tab completion. The scripts list no commands. They
+/// ask the program (<see cref="Candidates"/>), so an installed script never goes out of date. Where the program offers
+/// nothing, the shell offers file names.
 /// </summary>
 internal static class CompletionCommand
 {
-    // COMP_WORDS is cut at each ':' and '=', which would make three words of an endpoint. So the line is split here.
+    // Bash splits COMP_WORDS at each ':' and '=', which would make three words of an endpoint. So the script splits the
+    // line itself.
     private const string Bash = """
         # Completion of loom for bash. Load it with: source <(loom completion bash)
         _loom() {

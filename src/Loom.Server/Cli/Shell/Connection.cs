@@ -3,7 +3,8 @@ using Loom.Server.Certificates;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// How to reach a cluster, as one source says it: the flags, the variables, or a context. Null: the source is silent.
+/// The settings for reaching a cluster, from one source: the flags, the variables, or a context. A property is null if
+/// the source does not set it.
 /// </summary>
 internal sealed record Connection
 {
@@ -17,12 +18,12 @@ internal sealed record Connection
 
     public bool? InsecureSkipTlsVerify { get; init; }
 
-    /// <summary>A name, or NAME:PASSWORD.</summary>
+    /// <summary>The user, as a name or as NAME:PASSWORD.</summary>
     public string? User { get; init; }
 
     public string? Password { get; init; }
 
-    /// <summary>It holds a password, by itself or behind the user's name.</summary>
+    /// <summary>Whether these settings hold a password, by itself or after the user's name.</summary>
     private bool HasPassword => Password is not null || User?.Contains(':', StringComparison.Ordinal) == true;
 
     private IEnumerable<string> Urls =>
@@ -31,7 +32,9 @@ internal sealed record Connection
             .Select(one => Client.Endpoints.Address(one, (Cacert ?? Cert) is not null || InsecureSkipTlsVerify == true))
             .Select(url => url.TrimEnd('/'));
 
-    /// <summary>This source, with the files of a client's folder of <c>loom certs</c> where it is silent.</summary>
+    /// <summary>
+    /// Returns these settings, with missing certificate files filled in from a client's folder of <c>loom certs</c>.
+    /// </summary>
     public Connection OverFolder(string? folder) =>
         folder is null
             ? this
@@ -44,7 +47,7 @@ internal sealed record Connection
                 }
             );
 
-    /// <summary>This source, with a weaker one where it is silent.</summary>
+    /// <summary>Returns these settings, with missing ones filled in from a source of lower priority.</summary>
     public Connection Over(Connection weaker) =>
         new()
         {
@@ -58,8 +61,9 @@ internal sealed record Connection
         };
 
     /// <summary>
-    /// As <see cref="Over"/>, but a context's key belongs to its certificate. Its password belongs to its user, and to
-    /// its endpoints with their schemes.
+    /// Fills in missing settings from a context, as <see cref="Over"/> does, but guards the context's secrets. Its key
+    /// is used only with its certificate. Its password is used only with its user, and with its endpoints and their
+    /// schemes.
     /// </summary>
     /// <exception cref="CommandException">The context's password would go to another endpoint.</exception>
     public Connection OverContext(Connection context)

@@ -4,15 +4,17 @@ using Loom.Server.Configuration;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// Decides among flags, variables and contexts. The order is: flags, a named context, variables, the current context.
-/// The current context counts only if nothing else names endpoints, so its password never goes to another cluster.
+/// Combines the connection settings of flags, variables and contexts. Flags win, then a named context, then variables,
+/// then the current context. The current context counts only if nothing else names endpoints, so its password never
+/// goes to another cluster.
 /// </summary>
 internal static class ContextChoice
 {
-    /// <param name="flags">What the command line says.</param>
+    /// <summary>Returns the connection settings that are in force for a command.</summary>
+    /// <param name="flags">The settings from the command line.</param>
     /// <param name="flag">The value of <c>--context</c>.</param>
     /// <param name="environment">The variables. They also say where the file of contexts is.</param>
-    /// <returns>The settings, and the name of the context that has a part in them.</returns>
+    /// <returns>The settings, and the name of the context that contributed to them, if any.</returns>
     /// <exception cref="CommandException">The context does not exist, or the sources contradict each other.</exception>
     public static (Connection Connection, string? Context) Resolve(
         Connection flags,
@@ -23,7 +25,8 @@ internal static class ContextChoice
         Connection variables = Variables(environment);
         if (Named(flags, flag, environment) is { } name)
         {
-            // Variables may be left over from work with another cluster. Only the password may stay out of the file.
+            // With a named context, ignore the variables, which may be left over from work with another cluster. Only
+            // LOOM_PASSWORD counts, so that the password need not be in the file.
             Connection context = WithPassword(new ContextFile(environment).Read().Find(name), environment);
             return (WithPassword(flags.OverContext(context), environment), name);
         }
@@ -34,7 +37,7 @@ internal static class ContextChoice
             : (given, null);
     }
 
-    /// <summary>Null for an empty text, too.</summary>
+    /// <summary>Returns the value if it is a string that is not empty, and otherwise null.</summary>
     public static string? Text(object? value) => value is string { Length: > 0 } text ? text : null;
 
     private static Connection WithPassword(Connection connection, IDictionary environment) =>
@@ -46,7 +49,8 @@ internal static class ContextChoice
     {
         if (flag is not null)
         {
-            // An empty one comes from a variable of a script that was not set. It must not mean "any cluster".
+            // Return even an empty name. It comes from an unset variable in a script, and must fail rather than mean
+            // "any cluster".
             return flag;
         }
 
@@ -59,7 +63,10 @@ internal static class ContextChoice
             : variable;
     }
 
-    /// <summary>LOOM_*, else etcdctl's variable of that name.</summary>
+    /// <summary>
+    /// Reads the connection settings from the <c>LOOM_*</c> variables, each with etcdctl's <c>ETCDCTL_*</c> as its
+    /// fallback.
+    /// </summary>
     private static Connection Variables(IDictionary environment)
     {
         string? Of(string name) => Text(environment["LOOM_" + name]) ?? Text(environment["ETCDCTL_" + name]);

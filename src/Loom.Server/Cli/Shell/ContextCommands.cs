@@ -4,7 +4,10 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary><c>loom context</c>: names for clusters. No command here asks a member, and none shows a password.</summary>
+/// <summary>
+/// Defines <c>loom context</c>, which saves the connection settings of clusters under names. None of its commands calls
+/// a member, or shows a password.
+/// </summary>
 internal sealed class ContextCommands(CommandLineOptions common, CommandContext process)
 {
     private const int MaxNameLength = 64;
@@ -24,7 +27,10 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
         };
     }
 
-    /// <summary>For the Tab key, which reports no errors.</summary>
+    /// <summary>
+    /// Returns the names of the contexts for Tab completion. That cannot report errors, so an unusable file gives no
+    /// names.
+    /// </summary>
     public static IEnumerable<string> Names(CommandContext process)
     {
         try
@@ -172,7 +178,10 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
                 $"write up to {MaxNameLength} letters, digits, and . _ -, such as prod-eu"
             );
 
-    /// <summary>Checks the flags as a command would, and makes them independent of the current directory.</summary>
+    /// <summary>
+    /// Returns the settings to save in a context. It checks the flags as a command would, and makes their paths
+    /// absolute.
+    /// </summary>
     private static Connection ToKeep(Connection flags)
     {
         _ = Endpoints.Parse(flags.Endpoints ?? "");

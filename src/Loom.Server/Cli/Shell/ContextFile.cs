@@ -5,8 +5,8 @@ using Loom.Raft.Platform;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// <c>loom/contexts.json</c> in the user's folder of settings. Only the given variables say where that is, so a test
-/// with variables of its own never finds the user's file.
+/// Reads and changes <c>loom/contexts.json</c> in the user's configuration folder. Only the given variables say where
+/// that is, so a test with its own variables never finds the user's file.
 /// </summary>
 internal sealed class ContextFile(IDictionary environment)
 {
@@ -15,11 +15,11 @@ internal sealed class ContextFile(IDictionary environment)
     private const UnixFileMode OthersRead = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const int LockTries = 500;
 
-    /// <summary>Null: the user has no home.</summary>
+    /// <summary>The path of the file, or null if the variables name no home or configuration folder.</summary>
     public string? Location { get; } =
         Folder(environment) is { } folder ? Path.Combine(folder, "loom", "contexts.json") : null;
 
-    /// <summary>Empty if there is no file.</summary>
+    /// <summary>Reads the contexts. Returns an empty list if there is no file.</summary>
     /// <exception cref="CommandException">The file cannot be read, is damaged, or is open to other users.</exception>
     public ContextList Read()
     {
@@ -48,7 +48,7 @@ internal sealed class ContextFile(IDictionary environment)
         }
         catch (JsonException exception)
         {
-            // Not the parser's message, which may quote a password.
+            // Do not show the parser's message, which may quote a password.
             throw Unusable($"line {exception.LineNumber + 1} is not valid");
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -57,7 +57,9 @@ internal sealed class ContextFile(IDictionary environment)
         }
     }
 
-    /// <summary>Changes the file, whole or not at all. Commands that change it at the same time take turns.</summary>
+    /// <summary>
+    /// Changes the file atomically. Commands that change it at the same time take turns, by a lock file.
+    /// </summary>
     public Task ChangeAsync(Action<ContextList> change) =>
         LocalFiles.RunAsync(async () =>
         {
@@ -90,7 +92,10 @@ internal sealed class ContextFile(IDictionary environment)
             ?? (Absolute("HOME") is { } home ? Path.Combine(home, ".config") : null);
     }
 
-    /// <summary>After five seconds or more, the error of the last try ends the command.</summary>
+    /// <summary>
+    /// Opens the lock file exclusively, and retries while another command holds it. After five seconds or more, the
+    /// error of the last attempt ends the command.
+    /// </summary>
     private static async Task<FileStream> TakeTurnAsync(string path)
     {
         for (int tries = 1; ; tries++)

@@ -10,16 +10,19 @@ internal sealed class ContextList
 
     public int Format { get; set; } = KnownFormat;
 
-    /// <summary>The context of commands that name neither a context nor endpoints.</summary>
+    /// <summary>
+    /// The name of the context that a command uses if it names neither a context nor endpoints, or null.
+    /// </summary>
     public string? Current { get; set; }
 
     public Dictionary<string, Connection> Contexts { get; set; } = [];
 
-    /// <exception cref="CommandException">There is none of that name.</exception>
+    /// <summary>Returns the context of this name.</summary>
+    /// <exception cref="CommandException">There is no such context.</exception>
     public Connection Find(string name) =>
         Contexts.GetValueOrDefault(name)
         ?? throw new CommandException(
-            // Not "not found": a script would take that for a key that does not exist.
+            // This is a usage error, because a script would take "not found" for a key that does not exist.
             ExitCode.Usage,
             $"there is no context '{name}'",
             Contexts.Count == 0
@@ -28,6 +31,7 @@ internal sealed class ContextList
         );
 }
 
+/// <summary>The generated serializer for the file of contexts.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

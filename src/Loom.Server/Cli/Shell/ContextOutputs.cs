@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>Only a list says whether a context is the current one.</summary>
+/// <summary>One context in JSON output. <c>Current</c> is set only by <c>loom context list</c>.</summary>
 internal sealed record ContextOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Name,
     IEnumerable<string> Endpoints,

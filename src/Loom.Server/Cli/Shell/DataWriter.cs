@@ -7,10 +7,11 @@ using Spectre.Console;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>
-/// Writes what commands found. JSON has <c>"format":1</c>: fields are only added while that number stays. Keys and
-/// values are text where they are UTF-8, else they come as <c>key_base64</c>, <c>value_base64</c>.
-/// </summary>
+/// <summary>Prints a command's data as a table, as plain lines or as JSON.</summary>
+/// <remarks>
+/// Each JSON object has <c>"format":1</c>. While that number stays, fields are only ever added. Keys and values are
+/// text if they are UTF-8, and otherwise appear as <c>key_base64</c> and <c>value_base64</c>.
+/// </remarks>
 internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerminal)
 {
     private static readonly JsonWriterOptions JsonOptions = new()
@@ -22,13 +23,16 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
 
     public bool IsJson => Mode is OutputMode.Json or OutputMode.JsonLines;
 
-    /// <summary>One JSON object on one line, with the properties of all these records.</summary>
+    /// <summary>Prints one JSON object on one line, with the properties of all the given parts.</summary>
     public void Json(params IJsonOutput[] parts) => output.WriteLine($"{Opening(parts)}}}");
 
-    /// <summary>A list as JSON: an object for each item, or one object that holds them all.</summary>
-    /// <param name="items">What is listed.</param>
-    /// <param name="name">The property of the one object that holds the items.</param>
-    /// <param name="head">Its properties before that.</param>
+    /// <summary>
+    /// Prints a list as JSON: one object that holds all items for <c>-o json</c>, and otherwise one object for each
+    /// item.
+    /// </summary>
+    /// <param name="items">The items of the list.</param>
+    /// <param name="name">The property that holds the items in the single object.</param>
+    /// <param name="head">The properties that come before the items in the single object.</param>
     public void JsonList<T>(IEnumerable<T> items, string name, IJsonOutput? head = null)
         where T : IJsonOutput
     {
@@ -60,8 +64,8 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     }
 
     /// <summary>
-    /// One of several facts about one thing, each on a line of its own: they differ too much in length for a table.
-    /// A fact without a text is left out.
+    /// Prints one named fact on a line of its own, or nothing if its text is null. It is for facts about one thing,
+    /// which differ too much in length for a table.
     /// </summary>
     public void Fact(string name, string? text)
     {
@@ -71,7 +75,9 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    /// <summary>One thing in each mode: as JSON, or as a <see cref="Fact"/> on each line.</summary>
+    /// <summary>
+    /// Prints one thing: as JSON in the JSON modes, and otherwise as one <see cref="Fact"/> per line.
+    /// </summary>
     public void Facts(IJsonOutput json, params IEnumerable<(string Name, string? Text)> facts)
     {
         if (IsJson)
@@ -86,11 +92,16 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    /// <summary>The exact bytes of a value, and a line end.</summary>
+    /// <summary>
+    /// Prints a value without escaping it, followed by a line end. Bytes that are not UTF-8 are read as Latin-1.
+    /// </summary>
     public void Raw(ReadOnlyMemory<byte> value) =>
         output.WriteLine(TryText(value) ?? Encoding.Latin1.GetString(value.Span));
 
-    /// <summary>A wide table gets no frame: a frame that is fitted to the terminal would squeeze its columns.</summary>
+    /// <summary>
+    /// Prints rows as a table, or as tab-separated lines without headers in plain mode. A wide table gets no frame,
+    /// because a frame that is fitted to the terminal would squeeze its columns.
+    /// </summary>
     public void Table(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows, bool isWide = false)
     {
         if (Mode == OutputMode.Plain)
@@ -102,7 +113,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
         else if (isTerminal && !isWide)
         {
-            // Only on a terminal: elsewhere Spectre wraps at 80 columns.
+            // Use Spectre only on a terminal, because elsewhere it wraps at 80 columns.
             IAnsiConsole console = AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(output) });
             Table table = new Table().Border(TableBorder.Rounded);
             foreach (string header in headers)
@@ -123,7 +134,10 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    /// <summary>A list in each mode: as <see cref="JsonList"/>, or as a table. An empty table is usually left out.</summary>
+    /// <summary>
+    /// Prints a list: with <see cref="JsonList"/> in the JSON modes, and otherwise as a table. An empty table is left
+    /// out, unless <paramref name="showsEmptyTable"/> is set.
+    /// </summary>
     public void Records<T, TJson>(
         IReadOnlyList<T> records,
         Func<T, TJson> item,
@@ -147,7 +161,8 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     }
 
     /// <summary>
-    /// Text for people and lines: control characters and bytes that are no UTF-8 as \xNN, so that a line stays a line.
+    /// Returns bytes as text that stays on one line. Control characters, and bytes that are not UTF-8, are written as
+    /// \xNN.
     /// </summary>
     public static string Printable(ReadOnlyMemory<byte> bytes)
     {
@@ -162,17 +177,19 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
             : string.Concat(text.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : c.ToString()));
     }
 
-    /// <summary>Null: the bytes are UTF-8.</summary>
+    /// <summary>Returns a copy of the bytes if they are not valid UTF-8, and otherwise null.</summary>
     public static byte[]? TryBinary(ReadOnlyMemory<byte> bytes) => Utf8.IsValid(bytes.Span) ? null : bytes.ToArray();
 
-    /// <summary>Null: the bytes are not UTF-8.</summary>
+    /// <summary>Returns the bytes as text if they are valid UTF-8, and otherwise null.</summary>
     public static string? TryText(ReadOnlyMemory<byte> bytes) =>
         Utf8.IsValid(bytes.Span) ? Encoding.UTF8.GetString(bytes.Span) : null;
 
-    /// <summary>A message of gRPC has an empty string in place of null.</summary>
+    /// <summary>Returns null for an empty string, which is what a gRPC message has in place of null.</summary>
     public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
-    /// <summary>An object that is not closed yet. Each record goes into it without its own braces.</summary>
+    /// <summary>
+    /// Returns the start of a JSON object, without its closing brace: the format, and the properties of each part.
+    /// </summary>
     private static string Opening(IJsonOutput[] parts) =>
         "{\"format\":1" + string.Concat(parts.Select(part => "," + JsonOf(part)[1..^1]));
 

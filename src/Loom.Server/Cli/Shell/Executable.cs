@@ -3,15 +3,18 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>A program of the user, with its arguments.</summary>
-/// <param name="Name">As the user wrote it.</param>
-/// <param name="File">What is started.</param>
-/// <param name="Arguments">Passed on unchanged.</param>
+/// <param name="Name">The program's name, as the user wrote it.</param>
+/// <param name="File">The file that is started.</param>
+/// <param name="Arguments">The arguments, which are passed on unchanged.</param>
 internal sealed record Executable(string Name, string File, string[] Arguments)
 {
     private const UnixFileMode Runnable =
         UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>Looks for it as a shell does. .NET would look beside loom and in the current directory before PATH.</summary>
+    /// <summary>
+    /// Finds the program that the first word names, as a shell does. .NET would look beside loom and in the current
+    /// directory before it searches PATH.
+    /// </summary>
     /// <exception cref="CommandException">There is no such program.</exception>
     public static Executable Find(string[] words)
     {

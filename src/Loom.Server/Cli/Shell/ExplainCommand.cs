@@ -6,7 +6,9 @@ using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary><c>loom explain CODE</c>: what an error, a finding or an exit code means, and what to do.</summary>
+/// <summary>
+/// Defines <c>loom explain CODE</c>, which says what an error, a finding or an exit code means, and what to do.
+/// </summary>
 internal static class ExplainCommand
 {
     private static readonly Explanation[] Exits =
@@ -78,7 +80,7 @@ internal static class ExplainCommand
         {
             if (parsed.GetValue(code) is { } asked)
             {
-                // A code that is copied from an error line has a colon behind it.
+                // A code that is copied from an error line ends with a colon.
                 Write(session.Data, Find(asked.Trim().TrimEnd(':')));
             }
             else

@@ -1,6 +1,6 @@
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>A key in a list. In the audit feed, its change is "put" or "delete".</summary>
+/// <summary>A key in a list in JSON output. In the audit feed, <c>Change</c> is "put" or "delete".</summary>
 internal sealed record KeyOutput(string? Key, byte[]? KeyBase64, string? Change)
 {
     public static KeyOutput Of(ReadOnlyMemory<byte> key, string? change = null) =>

@@ -3,7 +3,10 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary><c>loom manual DIRECTORY</c>: writes the man pages of this very program. Hidden: it is for packagers.</summary>
+/// <summary>
+/// Defines <c>loom manual DIRECTORY</c>, which writes this program's man pages. It is hidden, because it is for
+/// packagers.
+/// </summary>
 internal static class ManualCommand
 {
     public static Command Create(CommandContext context)

@@ -6,18 +6,19 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// One man page for each command, made from the tree that parses the command line and from <see cref="SettingTable"/>.
+/// Generates one man page for each command, from the tree of commands that parses the command line, and from
+/// <see cref="SettingTable"/>.
 /// </summary>
 internal sealed class ManualPages(Command root, string date)
 {
     private const string Program = "loom";
 
-    /// <summary>The name and the text of each file, all of section 1.</summary>
+    /// <summary>Returns the file name and the text of each page. All pages belong to section 1.</summary>
     public IEnumerable<(string File, string Text)> All() => Pages(root, Program, []);
 
     private static string PageOf(string path) => path.Replace(' ', '-');
 
-    /// <summary>The first sentence of its description.</summary>
+    /// <summary>Returns the first sentence of a command's description.</summary>
     private static string Summary(Command command) =>
         (command.Description ?? "").Split([". ", "; ", " (", "\n"], StringSplitOptions.None)[0];
 
@@ -114,7 +115,7 @@ internal sealed class ManualPages(Command root, string date)
         page.Paragraph(Synopsis(command, path));
         if (path == Program + " serve")
         {
-            // It has a parser of its own, and takes none of the common options.
+            // loom serve has a parser of its own, and takes none of the common options.
             WriteServe(page);
         }
         else

@@ -4,7 +4,9 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>A JSON object whose names are data. It is no dictionary, because a name may occur twice.</summary>
+/// <summary>
+/// A JSON object whose property names are data. It is not a dictionary, because a name may occur twice.
+/// </summary>
 [JsonConverter(typeof(Converter))]
 internal sealed record NamedValues(IEnumerable<(string Name, JsonValue Value)> Items)
 {

@@ -8,21 +8,26 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// A second process of loom, on Linux. If the first one is killed, no lease is renewed, and the user's command would go
-/// on without its lock. The guard then reads the end of its input, and kills the command and its children.
+/// A second process of loom, on Linux, that kills the user's command if <c>loom lock</c> itself is killed.
 /// </summary>
+/// <remarks>
+/// Once the first process is dead, nothing renews the lease, and the command would go on without its lock. The guard's
+/// standard input is a pipe from the first process. When that input ends, the guard kills the command and its children.
+/// </remarks>
 internal sealed class OrphanGuard(Process process) : IDisposable
 {
     /// <summary>The first argument of the guard's process.</summary>
     public const string Verb = "__guard";
 
-    // Each round kills what was started during the one before.
+    // Killing takes several rounds, because each one must kill what was started during the round before.
     private const int MaxRounds = 100;
 
     public int Id { get; } = process.Id;
 
-    /// <param name="mark">The <c>NAME=value</c> by which it finds processes whose parent has ended.</param>
-    /// <exception cref="CommandException">It cannot be started.</exception>
+    /// <summary>Starts the guard's process.</summary>
+    /// <param name="mark">The environment entry <c>NAME=value</c> by which the guard finds processes whose parent has
+    /// ended.</param>
+    /// <exception cref="CommandException">The process cannot be started.</exception>
     public static OrphanGuard Start(string mark)
     {
         string program = Environment.ProcessPath!;
@@ -42,13 +47,16 @@ internal sealed class OrphanGuard(Process process) : IDisposable
         }
     }
 
-    /// <summary>The guard's own process.</summary>
+    /// <summary>
+    /// Runs as the guard's process. It waits for the end of its input, which holds the command's process id, and then
+    /// kills the command and its descendants.
+    /// </summary>
     public static int Run(string mark, Stream input)
     {
-        // Under the name loom, `killall -9 loom` would end both processes and leave the command running.
+        // Take another name. Otherwise "killall -9 loom" would end both processes, and leave the command running.
         _ = NativeCalls.NameThread("lock-guard\0"u8);
 
-        // What ends the first process, such as Ctrl-C, reaches this one too.
+        // Ignore the signals that end the first process, such as Ctrl-C, because they reach this one too.
         PosixSignalRegistration[] ignored =
         [
             .. (

@@ -9,6 +9,6 @@ internal enum OutputMode
     Table,
     Json,
 
-    /// <summary>JSON, one object a line: one per record.</summary>
+    /// <summary>JSON lines, with one object for each record.</summary>
     JsonLines,
 }

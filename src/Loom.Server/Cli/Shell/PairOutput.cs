@@ -1,6 +1,6 @@
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>A key with its value and its revisions.</summary>
+/// <summary>A key with its value and its revisions, in JSON output.</summary>
 internal sealed record PairOutput(
     string? Key,
     byte[]? KeyBase64,

@@ -4,8 +4,9 @@ using Loom.Platform;
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// The user's command and every process that it starts. On Linux, loom adopts those whose parent ends, so a daemon
-/// stays in the family. Elsewhere the family is what still descends from the command.
+/// Tracks the user's command and every process that it starts, so that all of them can be stopped. On Linux, loom
+/// adopts the processes whose parent ends, so a daemon stays in the family. Elsewhere the family is what still descends
+/// from the command.
 /// </summary>
 internal sealed class ProcessFamily : IDisposable
 {
@@ -14,8 +15,9 @@ internal sealed class ProcessFamily : IDisposable
     private readonly PosixSignalRegistration? childEnds;
     private ChildProcess? command;
 
-    /// <param name="context">A process that runs other things too adopts nothing, and has no guard.</param>
-    /// <param name="mark">A <c>NAME=value</c> that only the command will have in its environment.</param>
+    /// <summary>Prepares to track a command that is about to start.</summary>
+    /// <param name="context">Says whether loom owns its process. If not, it adopts nothing and starts no guard.</param>
+    /// <param name="mark">An environment entry <c>NAME=value</c> that only the command will have.</param>
     public ProcessFamily(CommandContext context, string mark)
     {
         adopts = context.OwnsProcess && NativeCalls.IsLinux;
@@ -27,7 +29,7 @@ internal sealed class ProcessFamily : IDisposable
         }
     }
 
-    /// <summary>A process of the family still runs.</summary>
+    /// <summary>Whether any process of the family still runs.</summary>
     public bool Lives => !command!.Exited.IsCompleted || (adopts && Members().Exists(member => !member.HasEnded));
 
     public void Begin(ChildProcess started)
@@ -48,7 +50,7 @@ internal sealed class ProcessFamily : IDisposable
         }
     }
 
-    /// <summary>What still runs goes on.</summary>
+    /// <summary>Stops tracking, and ends the guard. Processes that still run are left running.</summary>
     public void Dispose()
     {
         childEnds?.Dispose();
@@ -59,7 +61,10 @@ internal sealed class ProcessFamily : IDisposable
 
     private bool IsChild(ProcessTable.Entry entry) => entry.Parent == Environment.ProcessId && entry.Id != guard?.Id;
 
-    /// <summary>.NET takes the exit codes only of processes that it started. The adopted ones would stay as zombies.</summary>
+    /// <summary>
+    /// Reaps the adopted processes that have ended. .NET reaps only those that it started, so the adopted ones would
+    /// stay as zombies.
+    /// </summary>
     private void Reap()
     {
         if (Volatile.Read(ref command) is not { } started)

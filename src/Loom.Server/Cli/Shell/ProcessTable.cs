@@ -9,9 +9,10 @@ internal sealed class ProcessTable
 {
     private ProcessTable(List<Entry> all) => All = all;
 
+    /// <summary>One process in the table.</summary>
     /// <param name="Id">The process id.</param>
-    /// <param name="Parent">That of its parent.</param>
-    /// <param name="HasEnded">It only waits for its parent to take its exit code.</param>
+    /// <param name="Parent">The process id of its parent.</param>
+    /// <param name="HasEnded">Whether it has ended, and only waits for its parent to take its exit code.</param>
     public readonly record struct Entry(int Id, int Parent, bool HasEnded);
 
     public IReadOnlyList<Entry> All { get; }
@@ -33,17 +34,20 @@ internal sealed class ProcessTable
         return new ProcessTable(all);
     }
 
-    /// <summary>This process gets the keys of a terminal. Elsewhere than on Linux: its input is a terminal.</summary>
+    /// <summary>
+    /// Returns whether this process is in the foreground of a terminal, and so receives keys such as Ctrl-C. On systems
+    /// other than Linux, it returns whether standard input is a terminal.
+    /// </summary>
     public static bool IsInForeground() =>
         NativeCalls.IsLinux
             ? Status(Environment.ProcessId) is [_, _, string group, _, _, string foreground, ..] && group == foreground
             : !Console.IsInputRedirected;
 
-    /// <summary>The process was started with this <c>NAME=value</c>.</summary>
+    /// <summary>Returns whether a process was started with this <c>NAME=value</c> in its environment.</summary>
     public static bool HasVariable(int id, string variable) =>
         Text(id, "environ").Split('\0').Contains(variable, StringComparer.Ordinal);
 
-    /// <summary>The processes that match, and all that descend from them; parents first.</summary>
+    /// <summary>Returns the processes that match, and all their descendants, with parents first.</summary>
     public List<Entry> Families(Func<Entry, bool> isRoot)
     {
         ILookup<int, Entry> children = All.ToLookup(entry => entry.Parent);
@@ -57,7 +61,9 @@ internal sealed class ProcessTable
         return found;
     }
 
-    /// <summary>The fields after the name, which may hold any character.</summary>
+    /// <summary>
+    /// Returns the fields of a process's <c>stat</c> file that follow its name. The name may hold any character.
+    /// </summary>
     private static string[] Status(int id)
     {
         string line = Text(id, "stat");
@@ -73,7 +79,7 @@ internal sealed class ProcessTable
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // It has ended, or belongs to another user.
+            // The process has ended, or belongs to another user.
             return "";
         }
     }

@@ -1,11 +1,11 @@
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
-/// A progress bar: one line of standard error that is drawn again and again. It neither hides nor moves the cursor, so
-/// a command that is killed leaves the terminal as it was.
+/// A progress bar: one line of standard error that is redrawn in place. It neither hides nor moves the cursor, so a
+/// command that is killed leaves the terminal as it was.
 /// </summary>
 /// <param name="error">Standard error.</param>
-/// <param name="columns">The width of its terminal; 0: nothing is drawn.</param>
+/// <param name="columns">Returns the width of its terminal, or 0 if nothing should be drawn.</param>
 internal sealed class ProgressLine(TextWriter error, Func<int> columns)
 {
     private const int Cells = 20;
@@ -18,8 +18,8 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
 
     /// <summary>Draws the line, at most ten times a second while the step stays the same.</summary>
     /// <param name="step">What is being done.</param>
-    /// <param name="share">From 0 to 1; null: not known.</param>
-    /// <param name="detail">Stands behind the bar.</param>
+    /// <param name="share">The progress from 0 to 1, or null if it is not known.</param>
+    /// <param name="detail">The text after the bar.</param>
     public void Show(string step, double? share, string detail = "")
     {
         lock (gate)
@@ -33,13 +33,15 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
             (shown, shownAt) = (step, now);
             string line = $"{step}{(share is { } known ? Bar(Math.Clamp(known, 0, 1)) : "")} {detail}";
 
-            // A line that wraps cannot be drawn again.
+            // Cut the line to the terminal's width, because a line that wraps cannot be redrawn.
             error.Write($"\r{line[..Math.Min(line.Length, width - 1)]}{EraseRest}");
             error.Flush();
         }
     }
 
-    /// <summary>For work that reports its share itself.</summary>
+    /// <summary>
+    /// Returns an <see cref="IProgress{T}"/> that draws this line, for work that reports its own progress.
+    /// </summary>
     public IProgress<double> Of(string step) => new Step(this, step);
 
     /// <summary>Removes the line. Call it before anything else is written to the terminal.</summary>
@@ -59,7 +61,7 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
     private static string Bar(double share) =>
         $" [{new string('#', (int)(share * Cells)).PadRight(Cells, '-')}] {(int)(share * 100), 3}%";
 
-    // Not Progress<T>: it reports later, on another thread, perhaps after the line was cleared.
+    // We do not use Progress<T>, because it reports later on another thread, perhaps after the line was cleared.
     private sealed class Step(ProgressLine line, string step) : IProgress<double>
     {
         public void Report(double value) => line.Show(step, value);

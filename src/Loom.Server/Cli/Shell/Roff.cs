@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>Writes one man page. All text is escaped here, so no help text can become a request to the formatter.</summary>
+/// <summary>
+/// Writes one man page in roff. All text is escaped here, so no help text can become a request to the formatter.
+/// </summary>
 internal sealed class Roff
 {
     private readonly StringBuilder page = new();
@@ -13,7 +15,7 @@ internal sealed class Roff
         page.Append(CultureInfo.InvariantCulture, $".TH \"{Escape(name.ToUpperInvariant())}\" 1 ");
         page.Append(CultureInfo.InvariantCulture, $"\"{Escape(date)}\" \"{Escape(source)}\" \"Loom Manual\"\n");
 
-        // A flag that is split over two lines can neither be found nor copied.
+        // Turn hyphenation off, because a flag that is split over two lines can neither be found nor copied.
         page.Append(".nh\n.ad l\n");
         Section("NAME");
         Line($"{name} - {summary}");
@@ -21,7 +23,7 @@ internal sealed class Roff
 
     public void Section(string title) => page.Append(".SH ").Append(Escape(title)).Append('\n');
 
-    /// <summary>Keeps the lines of the text, which may be an example.</summary>
+    /// <summary>Adds a paragraph. It keeps the line breaks of the text, which may be an example.</summary>
     public void Paragraph(string text)
     {
         string before = ".PP\n";
@@ -33,7 +35,7 @@ internal sealed class Roff
         }
     }
 
-    /// <summary>A term in bold, what follows it in italics, and its explanation below.</summary>
+    /// <summary>Adds a list item: a term in bold, its value in italics, and its explanation below.</summary>
     public void Item(string term, string value, string text)
     {
         page.Append(".TP\n\\fB").Append(Escape(term)).Append("\\fR");

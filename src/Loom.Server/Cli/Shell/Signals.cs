@@ -3,7 +3,9 @@ using Loom.Platform;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>Takes the signals that would end loom, so that a command can clean up, and passes them on to its child.</summary>
+/// <summary>
+/// Catches the signals that would end loom, so that a command can clean up, and passes them on to its child process.
+/// </summary>
 internal sealed class Signals : IDisposable
 {
     public const int Kill = 9;
@@ -20,8 +22,9 @@ internal sealed class Signals : IDisposable
     private ChildProcess? child;
     private int received;
 
-    /// <param name="session">Its cancellation counts as an interrupt.</param>
-    /// <param name="isWanted">False: signals keep their usual effect.</param>
+    /// <summary>Registers the signal handlers, if the command owns its process.</summary>
+    /// <param name="session">The session, whose cancellation counts as an interrupt.</param>
+    /// <param name="isWanted">False to register nothing, so that signals keep their usual effect.</param>
     public Signals(CommandSession session, bool isWanted = true)
     {
         stop = CancellationTokenSource.CreateLinkedTokenSource(session.CancellationToken);
@@ -42,15 +45,17 @@ internal sealed class Signals : IDisposable
         }
     }
 
-    /// <summary>Cancelled by the first signal that asks for the end.</summary>
+    /// <summary>A token that is cancelled by the first signal that asks loom to end.</summary>
     public CancellationToken Stop { get; }
 
-    /// <summary>As a shell reports a program that this signal ended.</summary>
+    /// <summary>
+    /// The exit code that a shell reports for a program that the received signal has ended: 128 plus its number.
+    /// </summary>
     public int ExitCode => 128 + (Volatile.Read(ref received) is > 0 and int number ? number : Interrupt);
 
     /// <summary>
-    /// Starts a child, which gets the signals until it ends. A signal that comes during the start waits for it: the
-    /// child may already run, and expect signals, before loom knows its id.
+    /// Starts a child, which gets the signals until it ends. A signal that arrives during the start is held back until
+    /// the start returns, because the child may already run, and expect signals, before loom knows its id.
     /// </summary>
     /// <exception cref="OperationCanceledException">A signal has asked for the end, so nothing was started.</exception>
     public ChildProcess Start(Func<ChildProcess> start)
@@ -67,7 +72,7 @@ internal sealed class Signals : IDisposable
         registrations.ForEach(registration => registration.Dispose());
         lock (gate)
         {
-            // A handler that runs just now must not cancel a disposed source.
+            // A handler that is running now must not cancel a disposed source. The empty list tells it so.
             registrations.Clear();
             stop.Dispose();
         }
@@ -82,11 +87,13 @@ internal sealed class Signals : IDisposable
 
     private void Handle(int number)
     {
-        // A terminal sends Ctrl-C to the child as well. Many programs take a second one as "stop without cleaning up".
+        // A terminal sends Ctrl-C to the child as well. Do not pass it on then, because many programs take a second one
+        // as "stop without cleaning up".
         bool childHasIt = number is Interrupt or Quit && ProcessTable.IsInForeground();
         lock (gate)
         {
-            // First, or a child that ends at once would seem to have finished, and its children would stay.
+            // Cancel before signalling the child. Otherwise a child that ends at once would seem to have finished
+            // normally, and its children would be left running.
             if (number is not (LinuxUser1 or LinuxUser2) && received == 0 && registrations.Count > 0)
             {
                 received = number;

@@ -3,7 +3,10 @@ using System.CommandLine.Parsing;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>The user's command after <c>--</c>. Without the dashes, loom would take its options for its own.</summary>
+/// <summary>
+/// Parses the user's command that follows <c>--</c>. The dashes are required, because loom would otherwise take that
+/// command's options for its own.
+/// </summary>
 internal sealed class TrailingCommand(string help)
 {
     private readonly Argument<string[]> words = new("command")
@@ -14,8 +17,12 @@ internal sealed class TrailingCommand(string help)
 
     public void AddTo(Command command) => command.Arguments.Add(words);
 
-    /// <summary>The arguments before the dashes, from one to <paramref name="most"/>, and the command if there is one.</summary>
-    /// <exception cref="CommandException">There are other arguments, or the program does not exist.</exception>
+    /// <summary>
+    /// Returns loom's own arguments before the dashes, of which there must be from one to <paramref name="most"/>, and
+    /// the user's command if there is one.
+    /// </summary>
+    /// <exception cref="CommandException">There are too few or too many arguments, or the program does not
+    /// exist.</exception>
     public static (string[] Own, Executable? Program) Read(ParseResult parsed, int most, string usage)
     {
         string[] after = [.. parsed.Tokens.SkipWhile(t => t.Type != TokenType.DoubleDash).Skip(1).Select(t => t.Value)];

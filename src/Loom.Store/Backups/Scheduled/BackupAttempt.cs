@@ -5,17 +5,19 @@ using Loom.Store.State;
 
 namespace Loom.Store.Backups;
 
-/// <summary>One scheduled backup: captures the state, writes the file, and restores it as a test.</summary>
+/// <summary>Takes one scheduled backup: it captures the state, writes the file, and restores it as a test.</summary>
 internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
 {
     private readonly LoomOptions options = replica.Options;
 
-    /// <summary>For tests: gets the path of the written file before its test restore.</summary>
+    /// <summary>For tests: is called with the path of the written file before its test restore.</summary>
     public Action<string>? BeforeTest { get; init; }
 
-    /// <summary>Takes the backup, and then deletes what retention does not keep. After a failure it deletes no backup.</summary>
-    /// <param name="now">The time in the name of the file.</param>
-    /// <param name="cancellationToken">Ends it; what was written is removed.</param>
+    /// <summary>
+    /// Takes the backup, and then deletes what retention does not keep. After a failure it deletes no backup.
+    /// </summary>
+    /// <param name="now">The time to put into the name of the file.</param>
+    /// <param name="cancellationToken">Cancels the backup, and what was written is then removed.</param>
     public async Task<LoomBackupReport> RunAsync(DateTimeOffset now, CancellationToken cancellationToken)
     {
         LoomBackupKeys? keys = BackupSettings.Keys(options);
@@ -38,7 +40,10 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
         return report;
     }
 
-    /// <summary>Ends the capture when it is read, so compaction does not wait for the test restore.</summary>
+    /// <summary>
+    /// Writes the captured state to a stream as an archive. It releases the capture as soon as that is read, so that
+    /// compaction need not wait for the test restore.
+    /// </summary>
     private static async Task CopyAsync(RaftSnapshot snapshot, Stream target, CancellationToken cancellationToken)
     {
         using BackupWriter writer = new(snapshot);

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Log events of scheduled backups (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The log events of scheduled backups (docs/reference/logging.md). Users filter by id, so never change one.
+/// </summary>
 internal static class BackupEvents
 {
     public const string Category = "Loom.Store.Backups";

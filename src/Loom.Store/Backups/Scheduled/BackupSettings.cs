@@ -3,10 +3,15 @@ using Loom.Raft.Platform;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Checks the options of scheduled backups. It looks at no backup folder: a folder that hangs must not stop a start.</summary>
+/// <summary>
+/// Validates and interprets the options of scheduled backups. It never accesses the backup folder, because a folder
+/// that hangs must not block a start.
+/// </summary>
 internal static class BackupSettings
 {
-    /// <summary>The schedule of a member that takes no backups, and knows their place.</summary>
+    /// <summary>
+    /// The schedule of a member that takes no backups itself, but knows where the cluster's backups are.
+    /// </summary>
     public const string Off = "off";
 
     private const string Folder = "LoomOptions.BackupDirectory (--backup-dir)";
@@ -18,13 +23,13 @@ internal static class BackupSettings
 
     public static bool AreScheduled(LoomOptions options) => HavePlace(options) && options.BackupSchedule != Off;
 
-    /// <summary>Null: the text is no id of a cluster.</summary>
+    /// <summary>Parses a cluster id in hexadecimal. Returns null if the text is not one.</summary>
     public static ulong? ClusterId(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : null;
 
     /// <summary>
-    /// Where the scheduled backups lie. A folder may be on a disk that a member needs. So a backup stops well above the
-    /// level at which a member counts as short of disk.
+    /// Returns the storage for the scheduled backups. A backup folder may be on a disk that a member needs, so a backup
+    /// must leave twice as much space free as the level at which a member counts as short of disk.
     /// </summary>
     public static GuardedStorage StorageOf(LoomOptions options, Func<string, long>? freeBytes = null) =>
         new(
@@ -37,11 +42,11 @@ internal static class BackupSettings
                 }
         );
 
-    /// <summary>The keys as the file has them now; null: backups are not encrypted.</summary>
+    /// <summary>Reads the key file again and returns its keys, or null if backups are not encrypted.</summary>
     public static LoomBackupKeys? Keys(LoomOptions options) =>
         string.IsNullOrEmpty(options.BackupKeyFile) ? null : LoomBackupKeys.Load(options.BackupKeyFile);
 
-    /// <summary>Every fault, as sentences that name the option and the fix.</summary>
+    /// <summary>Returns a sentence for each invalid backup option, which names the option and the fix.</summary>
     public static IEnumerable<string> Errors(LoomOptions options)
     {
         bool hasFolder = !string.IsNullOrEmpty(options.BackupDirectory);

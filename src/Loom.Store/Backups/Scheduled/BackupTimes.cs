@@ -3,7 +3,7 @@ using Loom.Platform;
 
 namespace Loom.Store.Backups;
 
-/// <summary>When backups fall due: after an interval, or at the times of a cron expression in UTC.</summary>
+/// <summary>Computes when scheduled backups are due, from an interval or from a cron expression in UTC.</summary>
 internal sealed class BackupTimes
 {
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1);
@@ -16,7 +16,10 @@ internal sealed class BackupTimes
 
     private BackupTimes(CronExpression? cron, TimeSpan interval) => (this.cron, this.interval) = (cron, interval);
 
-    /// <summary>Null: the text is no interval from 1 s to 366 days, and no cron expression that falls due.</summary>
+    /// <summary>
+    /// Parses a schedule. Returns null unless the text is an interval from 1 s to 366 days, or a cron expression that
+    /// has a next occurrence.
+    /// </summary>
     public static BackupTimes? Parse(string text)
     {
         if (GoDuration.Parse(text, Longest.TotalMilliseconds) is { } interval)
@@ -39,20 +42,24 @@ internal sealed class BackupTimes
         }
     }
 
-    /// <summary>The first scheduled time after this one.</summary>
+    /// <summary>Returns the first scheduled time after the given time.</summary>
     public DateTimeOffset After(DateTimeOffset time) =>
         cron is null ? time + interval : cron.GetNextOccurrence(time, TimeZoneInfo.Utc) ?? DateTimeOffset.MaxValue;
 
     /// <summary>
-    /// Whether a backup is due. All times that were missed since the last one make one backup. A last backup in the
-    /// future means that the clock was set back: waiting for it could take years.
+    /// Returns whether a backup is due. All times that were missed since the last backup result in only one. A backup
+    /// is also due if the last one lies in the future, because the clock was then set back, and waiting could take
+    /// years.
     /// </summary>
-    /// <param name="last">When the last good backup began; null: there is none.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="last">When the last good backup started, or null if there is none.</param>
+    /// <param name="now">The current time.</param>
     public bool IsDue(DateTimeOffset? last, DateTimeOffset now) =>
         last is not { } taken || taken > now || After(taken) <= now;
 
-    /// <summary>The pause after so many failures in a row. It doubles, and ends at the next scheduled time at the latest.</summary>
+    /// <summary>
+    /// Returns the backoff after this many failures in a row. It starts at 10 s and doubles up to 30 min, but never
+    /// lasts beyond the next scheduled time.
+    /// </summary>
     public TimeSpan PauseAfter(int failures, DateTimeOffset now)
     {
         TimeSpan doubled = FirstRetry * (1 << Math.Min(failures - 1, 16));

@@ -1,12 +1,16 @@
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The backups of other clusters at the place of this member's. After the loss of all disks they are the only sign that a
-/// cluster existed. So no empty cluster begins beside them until the operator has chosen (N6).
+/// Looks for backups of other clusters in this member's backup storage. After the loss of all disks, they are the only
+/// sign that a cluster existed. So no empty cluster may form while they are there, until the operator has chosen to
+/// restore or to ignore them (rule N6).
 /// </summary>
 internal static class EarlierBackups
 {
-    /// <summary>Why this member must not form an empty cluster, with the ways out; null: it may.</summary>
+    /// <summary>
+    /// Returns a message that says why this member must not form an empty cluster, and what the operator can do. It
+    /// returns null if the member may form one.
+    /// </summary>
     public static async Task<string?> ObstacleAsync(LoomOptions options, CancellationToken cancellationToken)
     {
         GuardedStorage storage = BackupSettings.StorageOf(options);
@@ -22,9 +26,11 @@ internal static class EarlierBackups
     }
 
     /// <summary>
-    /// Before the first backup of a cluster that began empty. Its voters may have formed it without knowing this place.
+    /// Throws if a cluster that started empty should have been restored instead. Call it before that cluster's first
+    /// backup, because its voters may have formed it without knowing this storage.
     /// </summary>
-    /// <exception cref="IOException">The place holds backups of other clusters, and none of this one.</exception>
+    /// <exception cref="IOException">The storage holds backups of other clusters, and no scheduled one of this
+    /// cluster.</exception>
     public static async Task RequireNoneAsync(
         GuardedStorage storage,
         ulong cluster,
@@ -34,7 +40,8 @@ internal static class EarlierBackups
     {
         List<LoomBackupFile> all = await FindAsync(storage, options, cancellationToken).ConfigureAwait(false);
 
-        // Another member has passed this check. A backup that was saved by hand has not.
+        // A scheduled backup of this cluster shows that another member has passed this check. One saved by hand does
+        // not.
         if (
             !all.Exists(file => file.ClusterId == cluster && file.MemberName is not null)
             && Choice(storage, [.. all.Where(file => file.ClusterId != cluster)], options) is { } choice
@@ -45,13 +52,15 @@ internal static class EarlierBackups
     }
 
     /// <summary>
-    /// The backup that shows that a later cluster may have used the revisions from the first one on; null: there is none.
-    /// A restore would repeat them, and with them the fencing tokens of locks. A cluster goes on after its last backup.
+    /// Returns a backup which shows that a later cluster may already have used the revisions from
+    /// <paramref name="first"/> on, or null if there is none. A restore would repeat those revisions, and with them the
+    /// fencing tokens of locks. Another cluster's backup counts even somewhat below that revision, because a cluster
+    /// keeps writing after its last backup.
     /// </summary>
-    /// <param name="restored">The cluster and the revision of the backup that is restored.</param>
+    /// <param name="restored">The cluster and the revision of the backup that is being restored.</param>
     /// <param name="first">The first revision of the new cluster.</param>
-    /// <param name="files">The backups that are known.</param>
-    /// <param name="options">They may name clusters that do not count.</param>
+    /// <param name="files">The known backups.</param>
+    /// <param name="options">The options, which may name clusters to ignore.</param>
     public static LoomBackupFile? From(
         (ulong Cluster, long Revision) restored,
         long first,
@@ -68,7 +77,9 @@ internal static class EarlierBackups
             .MaxBy(file => file.Revision?.Number);
     }
 
-    /// <summary>As a shell takes it: a URL may have parameters.</summary>
+    /// <summary>
+    /// Returns the path of a backup as a shell argument. It is quoted if necessary, because a URL may have parameters.
+    /// </summary>
     public static string Argument(LoomBackupFile file) =>
         file.Path.AsSpan().ContainsAny("?& ") ? $"'{file.Path}'" : file.Path;
 

@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The scheduled backups of one member of one cluster. Every other file in the storage is left alone. A member that
-/// begins empty or restored has another cluster id, so its backups never push out those of the cluster before.
+/// Lists and prunes the scheduled backups of one member of one cluster, and leaves every other file in the storage
+/// alone. A member that starts empty or from a restore has a new cluster id, so its backups never push out those of the
+/// previous cluster.
 /// </summary>
 internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ulong cluster, ILogger log)
 {
@@ -15,7 +16,10 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
     public BackupName NameOf(DateTimeOffset time, long revision, long keys) =>
         new(options.Name, cluster, time, revision, keys);
 
-    /// <summary>Newest first. The revision decides before the time, because a clock can be set back.</summary>
+    /// <summary>
+    /// Returns this member's complete backups, newest first. They are sorted by revision before time, because a clock
+    /// can be set back.
+    /// </summary>
     public async Task<List<BackupName>> ListAsync(CancellationToken cancellationToken)
     {
         List<BackupName> backups = [];
@@ -35,7 +39,7 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
         return [.. backups.OrderByDescending(name => name.Revision).ThenByDescending(name => name.Time)];
     }
 
-    /// <summary>Deletes what killed backups have left.</summary>
+    /// <summary>Deletes the temporary and truncated files that interrupted backups of this member have left.</summary>
     public async Task RemovePartsAsync(CancellationToken cancellationToken)
     {
         List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
@@ -56,9 +60,11 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
         }
     }
 
-    /// <summary>Deletes what retention does not keep. Only called after a backup has passed its test.</summary>
-    /// <param name="taken">That backup. It stays in any case.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>
+    /// Deletes the backups that retention does not keep. Call it only after a new backup has passed its test.
+    /// </summary>
+    /// <param name="taken">The new backup, which is kept in any case.</param>
+    /// <param name="cancellationToken">Cancels the work.</param>
     public async Task PruneAsync(BackupName taken, CancellationToken cancellationToken)
     {
         try
@@ -67,7 +73,8 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // The backup is there. A failure would bring another one within seconds, and each would push an old one out.
+            // Only warn, because the backup itself has succeeded. A failure would trigger a retry within seconds, and
+            // each new backup would push an old one out.
             log.LogWarning(
                 BackupEvents.BackupNotDeleted,
                 "Retention could not delete the old backups in {Path}: {Reason} This member tries again at its next backup.",
@@ -78,8 +85,8 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
     }
 
     /// <summary>
-    /// Returns whether a file is shorter than the tested part from which it was published. A storage whose publish is not
-    /// atomic leaves such a file when the member is killed during the copy.
+    /// Returns whether a file is shorter than the tested part from which it was published. A storage whose publish is
+    /// not atomic leaves such a file when the member is killed during the copy.
     /// </summary>
     private static bool IsCutOff(LoomBackupStorageEntry file, List<LoomBackupStorageEntry> files)
     {
@@ -87,7 +94,10 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
         return files.Exists(other => other.Name == part && other.SizeBytes > file.SizeBytes);
     }
 
-    /// <summary>Returns false if the file may still be there as a backup that is cut off. A file of another program stays.</summary>
+    /// <summary>
+    /// Deletes a truncated backup, unless the file belongs to another program. Returns false if a truncated backup may
+    /// still be there.
+    /// </summary>
     private async Task<bool> TryDeleteCutOffAsync(LoomBackupStorageEntry file, CancellationToken cancellationToken)
     {
         try
@@ -113,7 +123,8 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
     {
         List<BackupName> all = await ListAsync(cancellationToken).ConfigureAwait(false);
 
-        // A higher revision is of a history that the cluster has lost. It may be the last copy, and must push no backup out.
+        // A higher revision belongs to a history that the cluster has lost. That backup may be the last copy, so it is
+        // neither deleted nor counted.
         all.RemoveAll(name => name.Revision > taken.Revision);
         IEnumerable<BackupName> daily = all.DistinctBy(name => name.Time.UtcDateTime.Date).Take(options.BackupKeepDays);
 
@@ -133,7 +144,10 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
         }
     }
 
-    /// <summary>A file that cannot be read is not counted, and so not deleted.</summary>
+    /// <summary>
+    /// Returns whether a file starts like a backup. An unreadable file does not count as one, so retention does not
+    /// delete it.
+    /// </summary>
     private async Task<bool> BeginsAsBackupAsync(string name, CancellationToken cancellationToken)
     {
         try

@@ -8,16 +8,16 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// Takes the scheduled backups of one member, one at a time. The storage is its only memory, and it agrees on nothing
-/// with the other members (decision 0014). No failure here reaches the member.
+/// Takes the scheduled backups of one member, one at a time. It keeps no state apart from the files in the storage, and
+/// does not coordinate with the other members (decision 0014). A failure here never makes the member fail.
 /// </summary>
 internal sealed class ScheduledBackups : IAsyncDisposable
 {
-    // A step is short, so a clock that was set, or a machine that slept, delays no backup for long.
+    // Sleep in short steps, so that a changed clock or a suspended machine does not delay a backup for long.
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ShortStep = TimeSpan.FromMilliseconds(250);
 
-    // Longer than an election, or than members take that are started together.
+    // This is longer than an election, and longer than members that are started together need to find each other.
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan HangsAfter = TimeSpan.FromHours(1);
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
@@ -35,10 +35,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private long failures;
     private volatile string? failure;
 
-    // Null while all attempts have found nothing to save.
+    // The newest backup of this member. It is null while no attempt has found anything to save.
     private volatile BackupName? newest;
 
-    // UTC ticks at which the attempt under way began; 0: there is none.
+    // The UTC ticks at which the current attempt started, or 0 if none is under way.
     private long attemptBegan;
 
     private ScheduledBackups(StoreReplica replica)
@@ -55,11 +55,16 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         running = Task.Run(() => RunAsync(stop));
     }
 
-    /// <summary>Null: the options schedule no backups. The caller has checked them.</summary>
+    /// <summary>
+    /// Starts the schedule, or returns null if the options schedule no backups. The caller must have validated the
+    /// options.
+    /// </summary>
     public static ScheduledBackups? Start(StoreReplica replica) =>
         BackupSettings.AreScheduled(replica.Options) ? new ScheduledBackups(replica) : null;
 
-    /// <summary>Ends a backup that runs. One that hangs in its disk is left behind: the member must close.</summary>
+    /// <summary>
+    /// Cancels a running backup. One that hangs in its disk is abandoned, because the member must close.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await closing.CancelAsync().ConfigureAwait(false);
@@ -68,7 +73,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         meter.Dispose();
     }
 
-    /// <summary>A folder that hangs gives no error, so an attempt that takes very long counts too.</summary>
+    /// <summary>
+    /// Returns the warning about backups for the member's status, or null if there is none. A folder that hangs raises
+    /// no error, so an attempt that has run for over an hour counts too.
+    /// </summary>
     private string? Problem() =>
         failure
         ?? (
@@ -153,7 +161,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         }
     }
 
-    /// <summary>The newest backup in the storage. A time in the future would silence the alert on its age.</summary>
+    /// <summary>
+    /// Returns this member's newest backup in the storage, and takes it as the last success. It ignores backups dated
+    /// in the future, which would silence the alert on the age of the last backup.
+    /// </summary>
     private async Task<BackupName?> RecallAsync(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
@@ -163,7 +174,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         return newest = last;
     }
 
-    /// <summary>The first keys of a cluster make a backup due at once, because an import brings all its data as one step.</summary>
+    /// <summary>
+    /// Waits until a backup is due and no import is running. The first keys of an empty cluster make a backup due at
+    /// once, because an import brings all its data in one step.
+    /// </summary>
     private async Task WaitUntilDueAsync(BackupName? last, CancellationToken stop)
     {
         bool awaitsKeys = last?.Revision == MachineState.Initial.Revision;
@@ -184,7 +198,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         }
     }
 
-    /// <summary>A cluster that nothing was written to gets no file, and the result is only the name that it would have.</summary>
+    /// <summary>
+    /// Takes one backup, and returns its name. For a cluster to which nothing was ever written, it writes no file, and
+    /// only returns the name that the backup would have.
+    /// </summary>
     private async Task<BackupName> TakeAsync(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset began = await CatchUpAsync(stop).ConfigureAwait(false);
@@ -237,10 +254,11 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until this member has every acknowledged write. A member that is cut off or far behind writes no backup:
-    /// it would look new, and would push a good one out.
+    /// Waits until this member has every acknowledged write. A member that is cut off or far behind must write no
+    /// backup, because that would look new and push a good one out.
     /// </summary>
-    /// <returns>When it asked the quorum. It may lack writes that were acknowledged while it waited.</returns>
+    /// <returns>The time at which the member asked the quorum. It may lack writes that were acknowledged after
+    /// that.</returns>
     private async Task<DateTimeOffset> CatchUpAsync(CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
@@ -250,7 +268,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         {
             try
             {
-                // A member that has just started knows the cluster's date only once it has heard its quorum (T6).
+                // A member that has just started knows the cluster's date only once it has heard its quorum (rule T6).
                 long asked = time.GetTimestamp();
                 await replica.ConfirmAsync(stop).ConfigureAwait(false);
                 return time.GetUtcNow() - time.GetElapsedTime(asked);
