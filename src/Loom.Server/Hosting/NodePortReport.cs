@@ -26,7 +26,7 @@ internal static class NodePortReport
                 ),
                 ["listen-metrics-urls"] = string.Join(',', settings.ListenMetricsUrls),
                 ["max-request-bytes"] = OptionText.Count(settings.Limits.MaxRequestBytes),
-                ["answer-memory-bytes"] = OptionText.Count(settings.Limits.ResponseMemoryBytes),
+                ["response-memory-bytes"] = OptionText.Count(settings.Limits.ResponseMemoryBytes),
                 ["max-concurrent-streams"] = OptionText.Count(settings.MaxConcurrentStreams),
                 ["grpc-keepalive-interval"] = OptionText.Duration(settings.KeepAliveInterval),
                 ["grpc-keepalive-timeout"] = OptionText.Duration(settings.KeepAliveTimeout),

@@ -5,7 +5,7 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Storage;
 
 /// <summary>
-/// H8: what is appended after a checkpoint was begun is not in it. FASTER itself lets it in as long as a reader is
+/// What is appended after a checkpoint was begun is not in it. FASTER itself lets it in as long as a reader is
 /// inside of it.
 /// </summary>
 internal sealed class FenceTests

@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
-/// <summary>What a checkpoint names is on the disk (H15): the device knows which files to flush.</summary>
+/// <summary>What a checkpoint names is on the disk: the device knows which files to flush.</summary>
 internal sealed class RecordDeviceTests
 {
     private const int Page = 4 << 20;

@@ -224,7 +224,7 @@ internal sealed class SpaceReclaimTests
         Assert.That(() => live.Records.BeginAddress, Is.GreaterThan(begin).After(60_000, 10));
     }
 
-    // Goal: the checkpoint before the newest stays usable (H15), although the newest no longer needs the files that it
+    // Goal: the checkpoint before the newest stays usable, although the newest no longer needs the files that it
     // needs. Method: whole files are given back between the two; the newest is damaged.
     [Test]
     public void Files_that_the_checkpoint_before_needs_stay_until_it_goes()
