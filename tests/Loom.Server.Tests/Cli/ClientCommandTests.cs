@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Loom.Raft;
@@ -42,6 +43,20 @@ internal sealed class ClientCommandTests
         Assert.That((await RunAsync(["put", "big", "-"], "line 1\nline 2\n")).Code, Is.Zero);
         Assert.That((await RunAsync("get", "big")).Output, Is.EqualTo("big\tline 1\\x0aline 2\\x0a\n"));
         Assert.That((await RunAsync("get", "big", "--value-only")).Output, Is.EqualTo("line 1\nline 2\n\n"));
+    }
+
+    [Test]
+    public async Task A_value_that_is_no_text_is_printed_byte_for_byte()
+    {
+        byte[] binary = [0x00, 0x80, 0xC3, 0xFF];
+        await node.Store.PutAsync("v/1", "text");
+        await node.Store.PutAsync("v/2"u8.ToArray(), binary);
+
+        using Process get = CommandRun.Start("get", "v/", "--prefix", "--value-only", "--endpoints", node.Endpoint);
+        using MemoryStream printed = new();
+        await get.StandardOutput.BaseStream.CopyToAsync(printed);
+
+        Assert.That(printed.ToArray(), Is.EqualTo((byte[])[.. "text\n"u8, .. binary, .. "\n"u8]));
     }
 
     [Test]

@@ -92,11 +92,27 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    /// <summary>
-    /// Prints a value without escaping it, followed by a line end. Bytes that are not UTF-8 are read as Latin-1.
-    /// </summary>
-    public void Raw(ReadOnlyMemory<byte> value) =>
-        output.WriteLine(TryText(value) ?? Encoding.Latin1.GetString(value.Span));
+    /// <summary>Prints the exact bytes of a value, followed by a line end.</summary>
+    /// <remarks>Bytes that are not UTF-8 go past the writer to its stream, because the writer would encode them. Only a
+    /// writer without a stream, as in a test, gets them as Latin-1 characters.</remarks>
+    public void Raw(ReadOnlyMemory<byte> value)
+    {
+        if (TryText(value) is { } text)
+        {
+            output.Write(text);
+        }
+        else if (output is StreamWriter writer)
+        {
+            writer.Flush();
+            writer.BaseStream.Write(value.Span);
+        }
+        else
+        {
+            output.Write(Encoding.Latin1.GetString(value.Span));
+        }
+
+        output.WriteLine();
+    }
 
     /// <summary>
     /// Prints rows as a table, or as tab-separated lines without headers in plain mode. A wide table gets no frame,
