@@ -50,7 +50,8 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
     }
 
     /// <summary>
-    /// Logs in, and ignores <paramref name="origin"/>, because the server uses the client's address as the origin.
+    /// Logs in, and returns a token. It ignores <paramref name="origin"/>, by which a server queues password checks
+    /// fairly, because the server uses the client's network address for that.
     /// </summary>
     public Task<AuthToken> AuthenticateAsync(
         string user,

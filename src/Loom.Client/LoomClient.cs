@@ -393,7 +393,9 @@ public sealed class LoomClient : ILoomStore
         return new LoomClient(new CallerCalls(calls.Core, new Credentials(token), isView: true));
     }
 
-    /// <summary>Closes the connections. Calls and watches that are under way end with Stopped.</summary>
+    /// <summary>
+    /// Closes the connections. Calls and watches that are under way fail with the error code Stopped.
+    /// </summary>
     public ValueTask DisposeAsync() => calls.IsView ? ValueTask.CompletedTask : calls.Core.DisposeAsync();
 
     // A client does not learn when rights change, so it reports 0 for them. The server still checks each write.

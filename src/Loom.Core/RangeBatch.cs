@@ -51,7 +51,8 @@ internal static class RangeBatch
     }
 
     /// <summary>
-    /// Reads a prefix of the queries whose results fit into <paramref name="maxBytes"/>, and at least the first query.
+    /// Runs only so many of the first queries that their results fit into <paramref name="maxBytes"/>, but at least the
+    /// first one.
     /// </summary>
     public static async ValueTask<RangeResult[]> ReadFirstAsync(
         ILoomStore store,

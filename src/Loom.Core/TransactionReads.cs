@@ -45,50 +45,59 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     private ExceptionDispatchInfo? failedWrite;
 
     /// <summary>
-    /// The run to which the calling code belongs, or null outside of a transaction's function. A task that outlives the
-    /// function belongs to no run.
+    /// The reads of the transaction whose function the calling code runs in, or null outside of such a function. It is
+    /// also null in a task that outlives the function.
     /// </summary>
     public static TransactionReads? Current => Running.Value is { hasEnded: false } reads ? reads : null;
 
     public ILoomStore Store => store;
 
     /// <summary>
-    /// The lock that guards this object and its transaction, because the function may use both from several tasks.
+    /// The lock that guards this object and its <c>LoomTransaction</c>, because the transaction's function may use both
+    /// from several tasks.
     /// </summary>
     public Lock Gate { get; } = new();
 
-    /// <summary>The conditions that protect the reads made so far.</summary>
+    /// <summary>
+    /// The conditions for the commit, which hold only while all that the transaction has read so far is unchanged.
+    /// </summary>
     public ReadSet Set { get; } = new();
 
-    /// <summary>The writes that the function has made so far, in their order.</summary>
+    /// <summary>The writes that the transaction's function has made so far, in their order.</summary>
     public WriteList Writes { get; } = new();
 
     /// <summary>
-    /// The cursors that pages of this run have returned, each with the position at which its first page was read.
+    /// The paging cursors that queries in this transaction have returned. Each maps to the point in the transaction's
+    /// function at which its first page was read, so that later pages see the same own writes.
     /// </summary>
     public ConcurrentDictionary<string, ReadPosition> Cursors =>
         LazyInitializer.EnsureInitialized(ref field, static () => []);
 
-    /// <summary>The revision at which the run reads, or 0 before its first read.</summary>
+    /// <summary>The one revision at which the transaction reads the store, or 0 before its first read.</summary>
     public long Revision => Volatile.Read(ref revision);
 
-    /// <summary>Whether the function sees uncommitted writes of earlier calls in its group (rule X4).</summary>
+    /// <summary>
+    /// Whether the transaction sees uncommitted writes of earlier transactions, because it commits in one group with
+    /// them (rule X4).
+    /// </summary>
     public bool FollowsOthers => earlier is not null;
 
     /// <summary>
-    /// Whether the function has tried to read. If so, what it did may be based on stale data from this replica.
+    /// Whether the transaction's function has tried to read. If so, what it did may be based on stale data from this
+    /// replica.
     /// </summary>
     public bool HasRead { get; private set; }
 
     /// <summary>
-    /// Whether this run must be discarded and the function run again. That is so if its revision is compacted or lacks
-    /// an index, or if it cannot run behind the other calls of its group.
+    /// Whether what the transaction's function has built must be discarded, and the function run again. That is so if
+    /// the revision that it reads is compacted or lacks an index, or if it cannot run behind the other transactions of
+    /// its commit group.
     /// </summary>
     public bool MustRepeat { get; private set; }
 
     /// <summary>
-    /// Whether the function has asked for a later revision than that of the run, and got an error. No condition of the
-    /// commit can show whether that error is justified.
+    /// Whether the transaction's function has asked for a later revision than the one that the transaction reads, and
+    /// got an error. No condition of the commit can show whether that error is justified.
     /// </summary>
     public bool WasTooOld { get; private set; }
 
@@ -105,8 +114,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     public bool TriedToWrite { get; set; }
 
     /// <summary>
-    /// Sets <see cref="Current"/> until the calling async method returns. Pass null to make calls that belong to no
-    /// run.
+    /// Makes <paramref name="reads"/> serve the calling code's reads of the store (<see cref="Current"/>), until the
+    /// calling async method returns. Pass null to read outside of any transaction.
     /// </summary>
     public static void Enter(TransactionReads? reads) => Running.Value = reads;
 
@@ -123,8 +132,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Waits until all writes of the run are known, and ends the run. If a write has failed, it throws the first such
-    /// error.
+    /// Waits for the transaction's writes that are still reading what they replace, and then allows no further read or
+    /// write. If a write has failed, it throws the first such error.
     /// </summary>
     public async ValueTask FinishAsync()
     {
@@ -153,8 +162,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Starts a read, and returns the function's current position. It throws if the run has ended, or if
-    /// <paramref name="source"/> is another store.
+    /// Starts a read in the transaction, and returns which of the transaction's own writes that read sees. It throws if
+    /// the transaction's function has ended, or if <paramref name="source"/> is another store.
     /// </summary>
     public ReadPosition Begin(ILoomStore source)
     {
@@ -169,7 +178,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Returns the revision of the run. If the run has not read yet, <paramref name="now"/> becomes that revision.
+    /// Returns the revision at which the transaction reads. If it has not read yet, <paramref name="now"/> becomes that
+    /// revision.
     /// </summary>
     public Revision Pin(ILoomStore source, Revision now)
     {
@@ -179,8 +189,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Adds a write that must read first, such as an update. The write takes its position among the writes now, and
-    /// later reads wait for it. If it fails, the whole run fails, because the function may not await it.
+    /// Adds a write to the transaction that <paramref name="plan"/> can build only after a read, such as an update. The
+    /// write takes its position among the writes now, and later reads wait for it. If it fails, the whole transaction
+    /// fails, because the transaction's function may not await it.
     /// </summary>
     public ValueTask<T> PlanAsync<T>(Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan)
     {
@@ -203,8 +214,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Reads a range synchronously from a local store. It holds the lock meanwhile, so that no other thread can start
-    /// planning a write for which this read would have to wait.
+    /// Reads a range for the transaction synchronously from a local store. It holds <see cref="Gate"/> meanwhile, so
+    /// that no other thread can start a write that reads first, for which this read would have to wait.
     /// </summary>
     public RangeResult RangeNow(ILoomLocalStore source, RangeQuery query)
     {
@@ -215,21 +226,21 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Returns the mod revision that a key had when the run read it: 0 if the key was absent, and -1 if it was not
-    /// read.
+    /// Returns the mod revision that a key had when the transaction read it: 0 if the key was absent, and -1 if it was
+    /// not read.
     /// </summary>
     public long RevisionOf(KeyRange key) =>
         inherited is not null && inherited.TryGetValue(key, out KeyValue? pair)
             ? pair?.ModRevision.Number ?? 0
             : Set.RevisionOf(key);
 
-    /// <summary>Returns whether the run has read this key and found it attached to a lease.</summary>
+    /// <summary>Returns whether the transaction has read this key and found it attached to a lease.</summary>
     public bool HadLease(KeyRange key) =>
         inherited?.GetValueOrDefault(key) is { } pair ? pair.Lease != LeaseId.None : Set.HadLease(key);
 
     /// <summary>
-    /// Reads one key for a caller that needs only its value. So the result may come from an earlier transaction of the
-    /// group, whose write has no revision yet.
+    /// Reads one key in the transaction, for a caller that needs its value but not its revision. So the result may come
+    /// from an earlier transaction that commits in the same group, and whose write has no revision yet.
     /// </summary>
     public ValueTask<KeyValue?> GetValueAsync(ILoomStore source, ReadOnlyMemory<byte> key, ReadPosition? at) =>
         earlier is not null && source == store && earlier.TryGet(KeyRange.Single(key), out KeyValue? pair)
@@ -274,7 +285,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Reads a range at the revision of the run and protects it, or reads it at an older revision that the query names.
+    /// Reads a range at the transaction's revision, and adds conditions so that the commit fails if the range changes.
+    /// If the query names an older revision, it reads that one and needs no condition.
     /// </summary>
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
     /// <param name="query">What to read. It must be sorted by key, unless it reads an older revision.</param>
@@ -305,7 +317,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Reads several ranges. They share one request, unless one of them is read at an older revision.
+    /// Reads several ranges in the transaction. They share one request, unless one of them is read at an older
+    /// revision.
     /// </summary>
     public async ValueTask<RangeResult[]> RangesAsync(ILoomStore source, RangeQuery[] queries, ReadPosition? at = null)
     {
@@ -330,8 +343,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Serves a read-only <c>TransactAsync</c> that the function has called, as reads of this run. It must have no
-    /// conditions.
+    /// Serves a read-only <c>TransactAsync</c> that was called inside a transaction's function, as reads of that outer
+    /// transaction. The inner <paramref name="transaction"/> must have no conditions.
     /// </summary>
     public async ValueTask<TransactionResult> TransactAsync(ILoomStore source, Transaction transaction)
     {
@@ -358,7 +371,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Protects a whole range, so that later reads of its keys add no conditions. Any write to it is then a conflict.
+    /// Adds conditions on a whole range to the transaction, so that later reads of its keys need none of their own. Any
+    /// write to that range by another caller is then a conflict.
     /// </summary>
     public async ValueTask CoverAsync(ILoomStore source, KeyRange range)
     {
@@ -379,12 +393,15 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Marks the run as one to discard, because its revision cannot serve a read. The function runs again, even if it
-    /// catches the error.
+    /// Notes that the transaction's function must run again, because a read cannot be served at its revision. That
+    /// holds even if the function catches the error of that read.
     /// </summary>
     public void Repeat() => MustRepeat = true;
 
-    /// <summary>Adds the conditions for a read, and caches its values if <paramref name="remembers"/> is set.</summary>
+    /// <summary>
+    /// Adds the conditions that make the commit fail if the range <paramref name="seen"/> changes, and caches the
+    /// values that were read if <paramref name="remembers"/> is set.
+    /// </summary>
     private void Protect(KeyRange seen, IReadOnlyList<KeyValue> pairs, long count, bool remembers)
     {
         lock (Gate)
@@ -409,7 +426,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
 #pragma warning restore RS0030
 
-    /// <summary>Serves a read of one key from what an earlier transaction of the group has written.</summary>
+    /// <summary>
+    /// Serves a read of one key with <paramref name="pair"/>, which an earlier transaction of the same commit group has
+    /// written, and applies this transaction's own writes to it.
+    /// </summary>
     private async ValueTask<KeyValue?> InheritAsync(KeyRange key, KeyValue? pair, ReadPosition at)
     {
         await WaitForWritesAsync(at).ConfigureAwait(false);
@@ -431,8 +451,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Aborts the run if a write of the group affects one of the queries. The store does not have those writes yet, so
-    /// it would return a wrong result.
+    /// Throws, so that the transaction's function runs again, if an earlier transaction of the same commit group has
+    /// written what one of the queries reads. The store does not have those writes yet, so it would return a wrong
+    /// result.
     /// </summary>
     private void RequireUnaffected(RangeQuery[] queries)
     {
@@ -448,7 +469,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     private bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
 
     /// <summary>
-    /// Ends the run and returns null if all its writes are known. Otherwise it returns the task to wait for.
+    /// Closes the transaction for reads and writes, and returns null. If a write is still reading what it replaces, it
+    /// instead returns the task to wait for.
     /// </summary>
     private Task? TryEnd()
     {
@@ -487,7 +509,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>Fetches ranges, protects them, and applies the function's own writes to the results.</summary>
+    /// <summary>
+    /// Reads ranges from the store, adds the conditions that detect a change of them at the commit, and applies the
+    /// transaction's own writes to the results.
+    /// </summary>
     private async ValueTask<RangeResult[]> ReadAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         RangeMerge[] merges = new RangeMerge[queries.Length];
@@ -536,8 +561,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         };
 
     /// <summary>
-    /// Reads from the store at the revision of the run. If several first reads run concurrently, one of them sets that
-    /// revision, and the others read again at it.
+    /// Reads from the store at the transaction's one revision. If several first reads run concurrently, one of them
+    /// sets that revision, and the others read again at it.
     /// </summary>
     private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {

@@ -12,8 +12,8 @@ namespace Loom.Jobs.Analyzers;
 internal static class MemberRules
 {
     /// <summary>
-    /// Returns the rule that an expression breaks by reading the clock or making a random value, or null if it does
-    /// neither.
+    /// Returns the analyzer's warning for an expression in a workflow that reads the clock or makes a random value, or
+    /// null if it does neither.
     /// </summary>
     public static DiagnosticDescriptor? OfValue(IOperation expression)
     {
@@ -26,7 +26,10 @@ internal static class MemberRules
         return Rules.Time.Equals(rule) || Rules.Random.Equals(rule) ? rule : null;
     }
 
-    /// <summary>Returns the rule that the read of a property breaks, or null if the read is harmless.</summary>
+    /// <summary>
+    /// Returns the analyzer's warning for reading a property in a workflow outside of a step, such as
+    /// <c>DateTime.Now</c>, or null if the read is harmless.
+    /// </summary>
     public static DiagnosticDescriptor? OfProperty(IPropertyReferenceOperation read) =>
         (NameOf(read.Property.ContainingType), read.Property.Name) switch
         {
@@ -40,7 +43,10 @@ internal static class MemberRules
             _ => null,
         };
 
-    /// <summary>Returns the rule that a call breaks, or null if the call is harmless.</summary>
+    /// <summary>
+    /// Returns the analyzer's warning for calling a method in a workflow outside of a step, such as
+    /// <c>Guid.NewGuid</c>, or null if the call is harmless.
+    /// </summary>
     public static DiagnosticDescriptor? OfCall(IInvocationOperation call)
     {
         IMethodSymbol method = call.TargetMethod;
@@ -131,8 +137,9 @@ internal static class MemberRules
         == "Microsoft.Extensions.Logging.ILogger";
 
     /// <summary>
-    /// Returns whether a logger may be <c>job.Logger</c>. A local variable or a parameter of a helper method may hold
-    /// that one, so only a logger that was injected counts as another.
+    /// Returns whether a logger in a workflow may be <c>job.Logger</c>, which does not repeat lines in a replay. A
+    /// local variable or a parameter of a helper method may hold that one, so only a logger that was injected counts as
+    /// another.
     /// </summary>
     private static bool IsJobsLogger(IOperation logger) =>
         SymbolOf(logger)

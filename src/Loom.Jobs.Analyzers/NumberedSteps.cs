@@ -5,7 +5,7 @@ using static Loom.Jobs.Analyzers.WorkflowApi;
 namespace Loom.Jobs.Analyzers;
 
 /// <summary>
-/// Finds a workflow that names its calls by a number, and takes their items from a collection that a replay may see in
+/// Finds a workflow that names its steps by a number, and takes their items from a collection that a replay may see in
 /// another order.
 /// </summary>
 /// <remarks>
@@ -44,8 +44,8 @@ internal static class NumberedSteps
     }
 
     /// <summary>
-    /// Returns whether the function that contains an operation makes a call on its job with a name in which only a
-    /// number varies.
+    /// Returns whether the workflow that contains an operation calls a step, a wait or a child with a name in which
+    /// only a number varies.
     /// </summary>
     public static bool AreAround(IOperation operation) =>
         operation.Parent is { } parent

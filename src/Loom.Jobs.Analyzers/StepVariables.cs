@@ -12,8 +12,8 @@ namespace Loom.Jobs.Analyzers;
 internal static class StepVariables
 {
     /// <summary>
-    /// Returns each write of a step to such a variable, together with the variable. <paramref name="step"/> is the body
-    /// of the step's function.
+    /// Returns each write of a step to a variable that other code of the workflow reads, together with the variable.
+    /// <paramref name="step"/> is the body of the step's function.
     /// </summary>
     public static IEnumerable<(IOperation Write, ISymbol Variable)> SetBy(IOperation step)
     {

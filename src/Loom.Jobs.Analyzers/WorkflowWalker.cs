@@ -106,8 +106,9 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
     }
 
     /// <summary>
-    /// Visits a lambda or a method group. One that is passed to a step is that step. Any other belongs to the workflow
-    /// if it makes a durable call, or if .NET calls it, as LINQ does.
+    /// Checks a lambda or a method group that a workflow passes as an argument. One that is passed to a step is that
+    /// step's code. Any other counts as the workflow's own code if it calls a step, a wait or a child, or if .NET calls
+    /// it, as LINQ does.
     /// </summary>
     private void VisitArgument(IOperation argument, IOperation? body)
     {

@@ -85,8 +85,8 @@ internal interface IRaftNode : IAsyncDisposable
     Configuration Configuration { get; }
 
     /// <summary>
-    /// The history to which the state that readers see belongs. It may be slightly ahead of that state, and is null
-    /// while an observer is switching to another history.
+    /// The terms and the restores that have produced the state that readers see. It may be slightly ahead of that
+    /// state, and is null while an observer is switching to another history, as after a restore.
     /// </summary>
     Lineage? Lineage => Lineage.Empty;
 

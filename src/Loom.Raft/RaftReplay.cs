@@ -159,7 +159,9 @@ internal sealed class RaftReplay(
         }
     }
 
-    /// <summary>Captures the current state. Dispose the result before the state machine closes.</summary>
+    /// <summary>
+    /// Returns a snapshot of the state that the replay has reached. Dispose the result before the state machine closes.
+    /// </summary>
     /// <param name="describe">Turns the state machine's header into the one that the snapshot carries.</param>
     /// <exception cref="RaftException">CannotOpen: nothing is applied.</exception>
     public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> describe)
@@ -213,7 +215,8 @@ internal sealed class RaftReplay(
     }
 
     /// <summary>
-    /// Returns whether the log continues from the state (rule L9). If not, only the state counts as committed.
+    /// Returns whether the stored log continues from the index and term at which the state machine was opened (rule
+    /// L9). If not, only the state counts as committed.
     /// </summary>
     private static bool LeadsOn(IStoredLog log, Applier applier) =>
         applier.AppliedIndex <= log.State.LastIndex

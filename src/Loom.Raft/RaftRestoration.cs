@@ -85,7 +85,10 @@ internal sealed class RaftRestoration(
     public static Configuration Check(RaftNodeOptions options, IEnumerable<string>? settings = null) =>
         FirstSettings.With(InitialConfiguration.Of(Forming(options)), settings ?? []);
 
-    /// <summary>Creates and locks the data directory that the options name. It must be empty or missing.</summary>
+    /// <summary>
+    /// Starts a restore from a snapshot: it creates and locks the data directory that the options name. That directory
+    /// must be empty or missing.
+    /// </summary>
     /// <param name="options">The name, directory, token and list of members with which the member will be
     /// started.</param>
     /// <param name="from">The manifest of the snapshot.</param>
@@ -165,8 +168,8 @@ internal sealed class RaftRestoration(
     }
 
     /// <summary>
-    /// Returns the snapshot's position for the new cluster. The cluster time and the hash continue, and the sessions
-    /// start empty.
+    /// Returns the log position with which a cluster starts when it is restored from this snapshot. The cluster time
+    /// and the state's rolling hash continue, and the sessions start empty.
     /// </summary>
     private static StatePosition Reset(SnapshotManifest from, bool isCopy, out LogStart start)
     {

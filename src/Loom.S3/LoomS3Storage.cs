@@ -253,8 +253,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
     private string KeyOf(string name) => prefix + name;
 
     /// <summary>
-    /// Returns the temporary name that an unfinished upload belongs to. Saving NAME takes two uploads, one of NAME.part
-    /// and one for the copy to NAME, and both belong to NAME.part.
+    /// Returns the temporary name of the backup that an unfinished multipart upload belongs to. Saving NAME takes two
+    /// uploads, one of NAME.part and one for the copy to NAME, and both belong to NAME.part.
     /// </summary>
     private string TemporaryNameOf(MultipartUpload upload)
     {
@@ -282,8 +282,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
     }
 
     /// <summary>
-    /// Copies the tested object to its final name by downloading and uploading it again, for a server that cannot copy,
-    /// such as rclone.
+    /// Copies a verified backup from its temporary name to its final name by downloading and uploading it again, for a
+    /// server that cannot copy objects, such as rclone.
     /// </summary>
     /// <returns>The upload of <paramref name="name"/>, which is not completed yet.</returns>
     private async Task<S3Upload> RelayAsync(
@@ -307,8 +307,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
     }
 
     /// <summary>
-    /// Throws TargetExists if an object has this name. Loom has checked the name before the copy, but a copy can take
-    /// minutes.
+    /// Throws TargetExists if an S3 object has this name. Loom has checked the name before it copied the backup from
+    /// its temporary name, but that copy can take minutes.
     /// </summary>
     private async Task RequireFreeAsync(string name, CancellationToken cancellationToken)
     {

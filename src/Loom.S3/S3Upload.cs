@@ -56,7 +56,9 @@ internal sealed class S3Upload(S3Connection connection, string key, string id, C
 
     public Task AbortAsync() => AbortAsync(connection, key, id, cancellationToken);
 
-    /// <summary>Sends all of a stream, with one piece in memory.</summary>
+    /// <summary>
+    /// Uploads all of a stream as the parts of this multipart upload, and keeps only one part in memory at a time.
+    /// </summary>
     /// <returns>The SHA-256 of what was sent, in hexadecimal digits.</returns>
     public async Task<string> SendAsync(Stream content)
     {

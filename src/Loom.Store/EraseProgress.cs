@@ -17,7 +17,10 @@ internal static class EraseProgress
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Registers the handler with which this replica answers that question.</summary>
+    /// <summary>
+    /// Registers the RPC handler with which this replica tells others how far it has erased deleted values from its
+    /// files, and which other copies of the data it knows of.
+    /// </summary>
     /// <param name="replica">The replica.</param>
     /// <param name="backups">Returns the storage of its backups, or null if it knows of none.</param>
     public static void Serve(StoreReplica replica, Func<GuardedStorage?> backups) =>

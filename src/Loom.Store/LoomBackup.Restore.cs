@@ -167,8 +167,8 @@ public static partial class LoomBackup
     }
 
     /// <summary>
-    /// Returns the header of the state with which the new cluster starts: no alarms, the next epoch, and the revision
-    /// raised by <paramref name="bump"/>.
+    /// Returns the header of the state with which a cluster that is restored from <paramref name="backup"/> starts: no
+    /// alarms, the next epoch, and the revision raised by <paramref name="bump"/>.
     /// </summary>
     private static StateHeader Raise(InspectedBackup backup, long bump)
     {

@@ -33,7 +33,7 @@ internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStrea
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
-    /// <summary>Reads the next bytes of the archive.</summary>
+    /// <summary>Reads the next bytes of the backup into <paramref name="buffer"/>, and returns how many.</summary>
     /// <exception cref="LoomException">The state was captured too long ago, the member is closing, or a record is
     /// damaged.</exception>
     public override int Read(Span<byte> buffer)

@@ -19,7 +19,10 @@ internal sealed class LoomImport(CallerAccess access)
 
     private StoreReplica Replica => access.Replica;
 
-    /// <summary>Returns the state after a read barrier, so that it includes every acknowledged step.</summary>
+    /// <summary>
+    /// Returns this replica's state once it has caught up with the leader, so that it includes every acknowledged step
+    /// of the import from etcd.
+    /// </summary>
     public async ValueTask<StateGeneration> StateAsync(CancellationToken cancellationToken)
     {
         await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
@@ -29,8 +32,8 @@ internal sealed class LoomImport(CallerAccess access)
     }
 
     /// <summary>
-    /// Applies one step of an import. A retry of the last step succeeds for any caller, because the first attempt may
-    /// have enabled authentication.
+    /// Proposes one encoded step of an import from etcd, and waits until it is applied. A retry of the last step
+    /// succeeds for any caller, because the first attempt may have enabled authentication.
     /// </summary>
     public async ValueTask ApplyAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
@@ -59,8 +62,8 @@ internal sealed class LoomImport(CallerAccess access)
     }
 
     /// <summary>
-    /// Returns a checksum of the records above a revision. It starts from 0, and adds them as <see cref="HistoryHash"/>
-    /// does.
+    /// Returns a checksum of all changes after <paramref name="revision"/>. The checksum starts from 0, and adds the
+    /// records as <see cref="HistoryHash"/> does.
     /// </summary>
     public async ValueTask<uint> HashAboveAsync(long revision, CancellationToken cancellationToken)
     {

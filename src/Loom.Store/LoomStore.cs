@@ -140,7 +140,8 @@ public sealed partial class LoomStore : ILoomReplica
     }
 
     /// <summary>
-    /// Returns a store of the same caller for one write in the session of a client. Do not dispose of either store.
+    /// Returns a store of the same caller for one write that a remote client has numbered itself, so that a retry is
+    /// applied only once. Do not dispose of either store.
     /// </summary>
     internal LoomStore For(ClientWrite write) => new(Access.For(write));
 

@@ -297,8 +297,8 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     }
 
     /// <summary>
-    /// Makes a requested progress mark the next message, if all events before it have been read. Returns whether it
-    /// did.
+    /// Makes a requested progress notification the next message of this stream, if all events up to its revision have
+    /// been read. Returns whether it did.
     /// </summary>
     private bool TryMark()
     {
@@ -318,7 +318,10 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         return true;
     }
 
-    /// <summary>Reads one step of a watcher. Returns false if that has produced no message.</summary>
+    /// <summary>
+    /// Reads the next events of a watcher, or the reason why it has ended, and makes that the stream's next message.
+    /// Returns false if there was neither.
+    /// </summary>
     private bool Advance(Watcher watcher)
     {
         WatchRead read = reader.Read(watcher);
@@ -347,8 +350,8 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     }
 
     /// <summary>
-    /// Decides what becomes of the current watcher after a step. An idle one is put aside. One that has events before a
-    /// requested mark stays current. Any other goes to the end of the ready queue.
+    /// Decides when a watcher that has just been read is read again. An idle one is put aside. One that still has
+    /// events before a requested progress notification is read next. Any other goes to the end of the ready queue.
     /// </summary>
     private void Reschedule(Watcher watcher, bool isIdle)
     {

@@ -19,13 +19,18 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
 {
     private volatile LoomBackupReport[] kept = [];
 
-    /// <summary>The newest such backup that an operator has not moved or deleted yet, or null.</summary>
+    /// <summary>
+    /// The newest backup in which this observer has saved its data before it followed a cluster with other data, or
+    /// null. A backup that an operator has moved or deleted does not count.
+    /// </summary>
     public LoomBackupReport? Kept => kept.LastOrDefault(copy => File.Exists(copy.Path));
 
     public string? Warning() => Kept is { } copy ? Describe(copy) : null;
 
     /// <summary>
-    /// Saves the state if it is newer than the new history, and marks the old history to end with the next snapshot.
+    /// Prepares this observer to follow a cluster that does not continue its revisions, such as a restored one. It
+    /// saves the observer's state as a backup if that is newer, and notes that the old revisions end with the next
+    /// snapshot.
     /// </summary>
     /// <exception cref="IOException">The backup cannot be written. The message is meant for the operator.</exception>
     public async Task BeforeNewHistoryAsync(HistoryEnd end)

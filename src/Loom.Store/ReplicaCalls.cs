@@ -40,11 +40,14 @@ internal static class ReplicaCalls
         return [.. from user in auth.Users where !user.IsRoot && user.RangesIn(auth).MayWrite(range) select user.Name];
     }
 
-    /// <summary>Returns whether an import is running on the replica of an open store.</summary>
+    /// <summary>Returns whether data is being imported from etcd into the replica of an open store.</summary>
     public static bool IsImporting(this ILoomReplica store) =>
         store is LoomStore own && own.Replica.Machine.Current.Import is not null;
 
-    /// <summary>Opens a session for the client of a known user, and returns its id.</summary>
+    /// <summary>
+    /// Opens a session in which the remote client of a known user numbers its writes, so that a retry is applied only
+    /// once. Returns the session's id.
+    /// </summary>
     public static async ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlyMemory<byte> secret)
     {
         await store.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);

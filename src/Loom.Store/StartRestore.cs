@@ -41,8 +41,8 @@ internal static class StartRestore
     }
 
     /// <summary>
-    /// Restores the backup into an empty directory. Returns the reason if it has left an empty directory unrestored,
-    /// and otherwise null.
+    /// Restores the backup that <c>LoomOptions.RestoreFrom</c> names, if the data directory is empty. If it leaves an
+    /// empty directory unrestored, it returns why. Otherwise it returns null.
     /// </summary>
     private static async Task<string?> RestoreAsync(
         LoomOptions options,
@@ -117,8 +117,9 @@ internal static class StartRestore
     }
 
     /// <summary>
-    /// Returns a refusal if there are later backups than the named one, or else null. The option may have stayed in a
-    /// unit file since an earlier restore, and would then bring back old data.
+    /// Returns a message that refuses the restore if there are later backups than <paramref name="backup"/>, or else
+    /// null. <c>LoomOptions.RestoreFrom</c> may have stayed in a unit file since an earlier restore, and would then
+    /// bring back old data.
     /// </summary>
     private static async Task<string?> FindLaterBackupsAsync(
         BackupSource backup,

@@ -1,6 +1,9 @@
 namespace Loom;
 
-/// <summary>Waits for a stream of watches, and asks it for a progress mark whenever it is quiet.</summary>
+/// <summary>
+/// Waits for the next message of a stream of watches. Whenever the stream is quiet, it requests a progress
+/// notification, which says which revision the watches have reached.
+/// </summary>
 internal sealed class WatchBookmarks(LoomWatchStream watches)
 {
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(2);

@@ -36,7 +36,8 @@ internal sealed class ClientPort(
     public PortReport? Examine() => examine?.Invoke();
 
     /// <summary>
-    /// Registers the port with the store, and starts to monitor its certificates. Call it once, when the store is open.
+    /// Registers the client port with the store, so that the doctor can get the port's facts and metrics, and starts to
+    /// monitor its certificates. Call it once, when the store is open.
     /// </summary>
     /// <param name="facts">Returns the facts about the port that the doctor checks.</param>
     /// <param name="certificates">Returns the certificates that the port uses now. It is null if the port has no

@@ -9,7 +9,7 @@ internal static class UnixMicros
         (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     /// <summary>
-    /// Returns the time that a number stands for. A number out of range gives the nearest valid time.
+    /// Converts microseconds since 1970 (UTC) into a time. A number out of range gives the nearest valid time.
     /// </summary>
     public static DateTimeOffset ToTime(long micros) =>
         DateTimeOffset.UnixEpoch.AddTicks(

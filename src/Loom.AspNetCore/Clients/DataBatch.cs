@@ -41,7 +41,10 @@ internal sealed class DataBatch(
     private readonly Lock gate = new();
     private long roomBytes = ResponseBudget.SmallBytes;
 
-    /// <summary>Runs all calls of the batch at the same time, and streams their results as they become ready.</summary>
+    /// <summary>
+    /// Runs all calls that a client has sent in one batch request at the same time, and streams their results as they
+    /// become ready.
+    /// </summary>
     /// <param name="request">The calls.</param>
     /// <param name="stream">Receives their results.</param>
     /// <param name="position">Returns the log position that covers all results so far, or null if there is none to
@@ -139,7 +142,8 @@ internal sealed class DataBatch(
     }
 
     /// <summary>
-    /// Takes memory for the result of a read until the batch has ended. Returns false if the budget has none now.
+    /// Reserves memory for the result of one read, until the response to the whole batch of calls was sent. Returns
+    /// false if the server's memory budget for responses has no room now.
     /// </summary>
     private bool TryHold(int bytes)
     {

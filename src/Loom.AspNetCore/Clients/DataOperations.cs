@@ -60,8 +60,8 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
     }
 
     /// <summary>
-    /// Runs one attempt of a client's write. A response is the final outcome of all the client's attempts, whereas an
-    /// exception speaks only of this attempt (rule P6).
+    /// Runs one attempt of a write that Loom.Client has sent, and may retry. A response is the final outcome of all the
+    /// client's attempts, whereas an exception speaks only of this attempt (rule P6).
     /// </summary>
     public async Task<WriteResponse> WriteAsync(ILoomReplica caller, WriteRequest request, ServerCallContext context)
     {
@@ -205,8 +205,9 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             );
 
     /// <summary>
-    /// Runs a call with a small limit for the size of its response. If the response is larger, it runs the call again
-    /// with the memory that the budget has granted.
+    /// Calls <paramref name="run"/> with a small limit in bytes for its response. If the response is larger, it waits
+    /// for memory from the <see cref="ResponseBudget"/>, and calls <paramref name="run"/> again with the granted bytes
+    /// as the limit. A positive <paramref name="allowed"/> is the client's own limit, which is never exceeded.
     /// </summary>
     private async ValueTask<T> WithinBudgetAsync<T>(
         ServerCallContext context,
@@ -269,8 +270,9 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
     }
 
     /// <summary>
-    /// Converts a request into a transaction, and checks that it came as a write exactly if it can write. etcd's limit
-    /// on the number of operations does not apply here, because the store checks its own.
+    /// Converts a request into a transaction. It throws if the client has sent a transaction that can write as a read,
+    /// or a read-only one as a write. etcd's limit on the number of operations does not apply here, because the store
+    /// checks its own.
     /// </summary>
     private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite) =>
         RequestTranslation.Txn(request, int.MaxValue, isLoomClient: true) is var transaction

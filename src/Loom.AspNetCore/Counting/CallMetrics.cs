@@ -20,7 +20,10 @@ internal sealed class CallMetrics(bool measuresTime)
     private long received;
     private long sent;
 
-    /// <summary>Counts the start of a call. The caller must report the end of the call to the result.</summary>
+    /// <summary>
+    /// Counts the start of a gRPC call in the metrics. The caller must call <c>End</c> on the returned value when the
+    /// call ends.
+    /// </summary>
     /// <param name="method">The full name of the method, such as <c>/loom.v1.Data/Read</c>.</param>
     /// <param name="type">The kind of call as go-grpc-prometheus names it, such as <see cref="Unary"/>.</param>
     public Counted Begin(string method, string type)
@@ -80,7 +83,10 @@ internal sealed class CallMetrics(bool measuresTime)
         );
     }
 
-    /// <summary>A call whose start was counted, and whose end is still to be reported.</summary>
+    /// <summary>
+    /// A gRPC call whose start was counted in the metrics. Its <c>End</c> method counts the status code with which it
+    /// has ended.
+    /// </summary>
     internal readonly struct Counted(Counts counts, long began)
     {
         public void End(StatusCode code) => counts.End(code, began);

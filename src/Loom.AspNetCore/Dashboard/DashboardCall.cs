@@ -22,7 +22,10 @@ internal sealed record DashboardCall(ILoomReplica Store, JsonElement Body, Cance
     // The max number of JSON values in a body. A call is one flat object with a few fields.
     private const int MostValues = 64;
 
-    /// <summary>Returns the member's memory budget for requests, with the smaller limits of a dashboard call.</summary>
+    /// <summary>
+    /// Returns a view of the member's memory budget for requests, with the smaller limits on bytes and JSON values that
+    /// apply to one request from the dashboard.
+    /// </summary>
     public static RequestBudget Within(RequestBudget budget) => budget.With(MostBytes, MostValues);
 
     public static async Task<JsonElement> ReadBodyAsync(JsonBody sent, CancellationToken token)

@@ -97,8 +97,9 @@ internal sealed class DashboardCharts
     }
 
     /// <summary>
-    /// Adds one member's steps to those of its datacenter. Percentiles cannot be added, so a datacenter gets the p99 of
-    /// its slowest member.
+    /// Adds one member's chart data, a write rate and a p99 latency for each time interval, to the
+    /// <paramref name="sum"/> of its datacenter. Percentiles cannot be added, so a datacenter gets the p99 of its
+    /// slowest member.
     /// </summary>
     private static void Add(List<WriteStep> sum, JsonArray steps)
     {
@@ -113,7 +114,9 @@ internal sealed class DashboardCharts
         }
     }
 
-    /// <summary>The write history of all members over one time span.</summary>
+    /// <summary>
+    /// The write rates and latencies that all members have reported for the time span of a chart, summed by datacenter.
+    /// </summary>
     /// <param name="Asked">When the newest step ended, by <see cref="Environment.TickCount64"/>.</param>
     /// <param name="Datacenters">The steps of each datacenter, the newest first.</param>
     /// <param name="Missing">The members that did not respond, or whose version keeps no history.</param>

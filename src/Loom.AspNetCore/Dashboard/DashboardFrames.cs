@@ -9,15 +9,16 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// One update of the dashboard's live stream, as server-sent events that are ready to send. There is one each second.
+/// One update that the dashboard sends to the browser, encoded as a server-sent event, once for root and once for other
+/// users. There is one update each second.
 /// </summary>
 /// <param name="ForUsers">The event that every user may see.</param>
 /// <param name="ForRoot">The event for root, which also says which workers run jobs.</param>
 internal sealed record PageFrame(byte[] ForUsers, byte[] ForRoot);
 
 /// <summary>
-/// Builds the frames of the dashboard's live stream from this member's status and the reports of all members. A frame
-/// holds raw counts, and the browser does the arithmetic.
+/// Builds the updates (<see cref="PageFrame"/>) that the dashboard sends to the browser each second, from this member's
+/// status and the reports of all members. An update holds raw counts, and the browser does the arithmetic.
 /// </summary>
 internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresses)
 {
@@ -56,7 +57,8 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
     }
 
     /// <summary>
-    /// Returns an event without the reports of members. It has only what <c>loom status</c> tells of this member.
+    /// Returns an update for the browser, as a server-sent event, that lacks the reports of members. It has only what
+    /// <c>loom status</c> tells of this member.
     /// </summary>
     public byte[] Bare() => Event(Status(new Dictionary<MemberId, MemberStats>()));
 

@@ -54,8 +54,8 @@ internal static class DashboardHistory
     }
 
     /// <summary>
-    /// Returns the revisions of the key's last deletions in this range, as many as a page can show. The newest is on
-    /// top.
+    /// Returns the last revisions from <paramref name="from"/> to <paramref name="upTo"/> at which the key was deleted,
+    /// as many as one page of its history can show. The newest is on top.
     /// </summary>
     private static async Task<Stack<long>> DeletionsAsync(DashboardCall call, byte[] key, long from, long upTo)
     {
@@ -96,8 +96,8 @@ internal static class DashboardHistory
     }
 
     /// <summary>
-    /// Waits at most 10 ms for the watch's next message. A watch sends nothing when it has read all history, so the
-    /// caller must then ask it for a progress mark.
+    /// Waits at most 10 ms for the watch's next message. The wait is short because a watch sends nothing when it has
+    /// replayed all past events, so the caller must then ask it which revision it has reached.
     /// </summary>
     private static async Task WaitAsync(LoomWatchStream watch, CancellationToken token)
     {

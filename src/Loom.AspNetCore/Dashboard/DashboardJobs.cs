@@ -128,8 +128,9 @@ internal static class DashboardJobs
     }
 
     /// <summary>
-    /// Returns a runner of local reads that throws <see cref="OperationCanceledException"/> once its reads have
-    /// returned more than <paramref name="mostKeys"/> keys or 32 MiB.
+    /// Returns a function that runs read-only transactions on the local replica, and so bounds the work of one
+    /// dashboard request. It throws <see cref="OperationCanceledException"/> once its reads have returned more than
+    /// <paramref name="mostKeys"/> keys or 32 MiB.
     /// </summary>
     public static TransactionRunner Bounded(DashboardCall call, int mostKeys)
     {

@@ -89,8 +89,8 @@ internal static class DashboardKeys
         store.Range(new RangeQuery(range) { Limit = 1, KeysOnly = true }).KeyValues is [KeyValue pair] ? pair : null;
 
     /// <summary>
-    /// Returns the part of a range that starts at <paramref name="from"/>, or null if nothing is left. An end of one
-    /// zero byte means that the range has no end.
+    /// Returns the keys of the range <paramref name="all"/> from the key <paramref name="from"/> on, or null if that
+    /// key is at or beyond its end. An end of one zero byte means that the range has no end.
     /// </summary>
     private static KeyRange? Rest(KeyRange all, ReadOnlyMemory<byte> from) =>
         all.End.Span is [0] || from.Span.SequenceCompareTo(all.End.Span) < 0 ? all with { Start = from } : null;

@@ -155,7 +155,8 @@ internal sealed class DashboardLists(ILoomReplica store)
     private static byte[] Bytes(JsonNode? base64) => Convert.FromBase64String((string?)base64 ?? "");
 
     /// <summary>
-    /// Detaches the rows from a response and returns them, so that they can be added to another JSON document.
+    /// Removes the items from the array <c>rows</c> of a JSON object and returns them, so that they can be added to
+    /// another JSON document.
     /// </summary>
     private static JsonObject[] RowsOf(JsonObject list)
     {

@@ -6,7 +6,8 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Asks all members for their reports and builds a frame from them, at most once a second for all open pages together.
+/// Asks all members for their reports, and builds from them the next update (<see cref="PageFrame"/>) for the browsers
+/// that show the dashboard. It does so at most once a second for all of them together.
 /// </summary>
 /// <remarks>It has no loop of its own. The first page that wants the next frame starts a round, and the others wait for
 /// the same round. So nothing runs while no page is open.</remarks>
@@ -33,8 +34,8 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     private long dueIndex;
 
     /// <summary>
-    /// Returns a frame that is newer than <paramref name="seen"/>, and waits for one if needed. A slow page skips
-    /// frames.
+    /// Returns a dashboard update that is newer than <paramref name="seen"/>, the one that the browser got last, and
+    /// waits for one if needed. A slow browser skips updates.
     /// </summary>
     public Task<PageFrame> NextAsync(PageFrame? seen)
     {
@@ -80,8 +81,9 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     }
 
     /// <summary>
-    /// Asks each member for its report, unless an earlier request to it is still open. An observer cannot ask any
-    /// member.
+    /// Starts a request for the status report of each member, unless an earlier request to it is still open. If
+    /// <paramref name="isFirst"/> is true, no dashboard was open for a while, and the stale reports are dropped. An
+    /// observer cannot ask any member.
     /// </summary>
     private void Ask(bool isFirst)
     {

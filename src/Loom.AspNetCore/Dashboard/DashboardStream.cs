@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Serves the live stream of an open dashboard page as server-sent events, one frame each second. The user's token is
-/// checked before each frame.
+/// Sends an open dashboard page one update of the cluster's status each second, as server-sent events. The user's token
+/// is checked before each update.
 /// </summary>
 internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler sampler, CancellationToken stopping)
 {
@@ -14,8 +14,8 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
     private readonly StreamBudget budget = new();
 
     /// <summary>
-    /// Streams frames until the browser leaves or the user's token ends. In the second case the page reconnects, and is
-    /// then told why.
+    /// Sends status updates to the browser until it disconnects or the user's token is no longer valid. In the second
+    /// case the page reconnects, and is then told why.
     /// </summary>
     /// <param name="context">The HTTP request.</param>
     /// <param name="caller">Returns the caller's view of the store. It reads the token again each time, so that the

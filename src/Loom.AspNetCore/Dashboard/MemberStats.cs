@@ -5,7 +5,9 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>Holds what one member has reported in one round of <see cref="DashboardSampler"/>.</summary>
+/// <summary>
+/// Holds one member's response to the request for its status that <see cref="DashboardSampler"/> sends each second.
+/// </summary>
 /// <param name="response">The member's response to <see cref="DoctorRpc.Report"/>.</param>
 /// <param name="dueIndex">The commit index one round before the member was asked. A member that has not applied that
 /// far is behind.</param>
@@ -50,8 +52,8 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
     public bool Hears(MemberId other) => Peers.Any(peer => peer.Id == other.Value);
 
     /// <summary>
-    /// Returns the part of the report that the browser gets, or null if there is no report. Its <c>members</c> are the
-    /// other members that this member hears.
+    /// Returns the fields of the member's status report that the browser gets, or null if the member sent no report.
+    /// The field <c>members</c> lists the other members that this member hears.
     /// </summary>
     public JsonObject? Shown()
     {

@@ -15,7 +15,10 @@ internal sealed class StreamBudget
     // The user of each open stream. Null stands for root, or for any caller while users are not enabled.
     private readonly List<string?> open = [];
 
-    /// <summary>Takes a place for a stream of this user, who is null for root.</summary>
+    /// <summary>
+    /// Counts one more open dashboard page for this user, and throws if too many are open. For root,
+    /// <paramref name="user"/> is null.
+    /// </summary>
     /// <exception cref="DashboardRefusal">A limit is reached.</exception>
     public void Take(string? user)
     {

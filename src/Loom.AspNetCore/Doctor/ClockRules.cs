@@ -92,8 +92,9 @@ internal static class ClockRules
     }
 
     /// <summary>
-    /// Reports a recent pause of a member's clock. One witness is enough, because a member that has started since knows
-    /// nothing of the pause.
+    /// Returns a finding if another member has recently seen this member's clock stand still, and otherwise null. It is
+    /// a warning if read leases are on (<paramref name="areOn"/>), and else a note. One witness is enough, because a
+    /// member that has started since knows nothing of the pause.
     /// </summary>
     private static Finding? Pause(ExaminedMember member, ClusterView cluster, bool areOn)
     {

@@ -11,8 +11,8 @@ internal sealed record Examined(ExaminedMember Member, MemberReport Facts)
     public string Name => Member.Name;
 
     /// <summary>
-    /// The part of the report that only root may see. It is never null, because the member that gathers the reports
-    /// accepts none without it.
+    /// The part of this member's status report that only the user root may see. It is never null, because the member
+    /// that gathers the reports accepts none without it.
     /// </summary>
     public RootReport Root => Facts.Root!;
 

@@ -4,7 +4,8 @@ using Loom.AspNetCore.Records;
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>
-/// Finds indexes of maps that are not built, have pending records, or have duplicates, on the asked member's replica.
+/// The doctor's rules for the indexes of maps. They report an index that is not built, has records that are not indexed
+/// yet, or has duplicates, on the replica of the member that the doctor has asked.
 /// </summary>
 internal static class IndexRules
 {
@@ -40,8 +41,8 @@ internal static class IndexRules
     }
 
     /// <summary>
-    /// Returns the finding for work that only the application can do. It is a note for the first ten minutes if a
-    /// process runs that has declared the map, and otherwise a warning.
+    /// Returns the doctor's finding for an index that waits for the application to build or update it. It is a note for
+    /// the first ten minutes if a process runs that has declared the map, and otherwise a warning.
     /// </summary>
     private static Finding WaitsForApplication(Check check, IndexReport index, string seen) =>
         !index.HasProcess ? check.Warning($"{seen} No running process has declared the map.")

@@ -31,7 +31,9 @@ internal enum EndpointState
     Responds,
     Down,
 
-    /// <summary>The endpoint responds, but cannot gather facts until it has data.</summary>
+    /// <summary>
+    /// The endpoint responds, but its replica has no data yet, so it cannot gather the members' reports for the doctor.
+    /// </summary>
     HasNoData,
 
     /// <summary>The endpoint responds, but the login failed for lack of a quorum.</summary>

@@ -36,8 +36,8 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
     }
 
     /// <summary>
-    /// Returns the caller's view after checking that the caller is root. Use it for a call that only root may make, if
-    /// it could return something before the store checks the permission.
+    /// Checks that the caller is the user root, and returns the store as that caller may use it. Use it for a call that
+    /// only root may make, if the call could return something before the store checks the permission.
     /// </summary>
     /// <exception cref="LoomException">The caller is not root.</exception>
     public async ValueTask<ILoomReplica> RequireRootAsync(ServerCallContext context)

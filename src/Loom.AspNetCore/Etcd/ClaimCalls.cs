@@ -13,7 +13,10 @@ namespace Loom.AspNetCore.Etcd;
 /// unless another call shares it (<see cref="SharedClaims"/>).</remarks>
 internal static class ClaimCalls
 {
-    /// <summary>The TTL of the lease for a client that brought none. It is the same as in etcd.</summary>
+    /// <summary>
+    /// The TTL of the lease that the server grants for a lock or election request that names no lease. It is the same
+    /// as in etcd.
+    /// </summary>
     private static readonly TimeSpan OwnTime = TimeSpan.FromSeconds(60);
 
     public static async Task<long> LeaseAsync(ILoomReplica store, long lease) =>

@@ -17,7 +17,10 @@ namespace Loom.AspNetCore.Etcd;
 /// checked.</remarks>
 internal sealed class ClientPositions(ILoomReplica store)
 {
-    /// <summary>Checks the cluster and the position that a call names, before the call runs.</summary>
+    /// <summary>
+    /// Checks, before a call runs, that this replica belongs to the cluster that the call's headers name, and has the
+    /// newest log position that the client has seen.
+    /// </summary>
     /// <returns>The history in which the call starts, or null if the caller has named no cluster.</returns>
     /// <exception cref="LoomException">MemberFailed, if the caller expects another cluster. Another code, if this
     /// replica cannot tell now.</exception>
@@ -32,8 +35,8 @@ internal sealed class ClientPositions(ILoomReplica store)
     }
 
     /// <summary>
-    /// Returns the log position that covers a read or a write that has just completed, or null if there is none to
-    /// send.
+    /// Returns this replica's log position after a read or a write has completed, which the client sends with its later
+    /// calls so that lost writes are noticed. Returns null if there is none to send.
     /// </summary>
     /// <exception cref="LoomException">NewEpoch, if this observer has left the history meanwhile.</exception>
     public string? After(StoreHistory history)

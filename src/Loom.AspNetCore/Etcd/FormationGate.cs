@@ -15,7 +15,10 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private volatile bool formed;
 
-    /// <summary>Completes when the call may go on. Only a write waits, and only until the cluster has formed.</summary>
+    /// <summary>
+    /// Completes when a gRPC call may be served. Only a write waits, and only until the members have formed their
+    /// cluster.
+    /// </summary>
     /// <exception cref="RpcException">Unavailable, if the cluster has not formed in time. Nothing was
     /// applied.</exception>
     public ValueTask PassAsync(ServerCallContext context) =>
@@ -24,8 +27,9 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
             : new ValueTask(WaitAsync(context));
 
     /// <summary>
-    /// Returns whether the call is a login that accepts a local token. It passes the gate, because it writes nothing
-    /// here, and its caller must get on to the status, which says what the cluster is missing.
+    /// Returns whether the call is a login that accepts a token which is valid only on this member. Such a login need
+    /// not wait for the cluster to form, because it writes nothing, and its caller must get on to the status, which
+    /// says what the cluster is missing.
     /// </summary>
     private static bool IsLocalLogin(ServerCallContext context) =>
         context.Method == "/etcdserverpb.Auth/Authenticate"

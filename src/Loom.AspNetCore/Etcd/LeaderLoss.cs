@@ -21,8 +21,8 @@ internal sealed class LeaderLoss : IDisposable
     }
 
     /// <summary>
-    /// Returns a token that is cancelled when the leader is lost. A stream takes it when it starts. If there is no
-    /// leader at that moment, the stream was refused before.
+    /// Returns a token that is cancelled when this member has lost its leader. A streaming call that requires a leader
+    /// takes the token when it starts. If there is no leader at that moment, the call was refused before.
     /// </summary>
     public CancellationToken Take()
     {

@@ -13,7 +13,8 @@ namespace Loom.AspNetCore.Etcd;
 internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenStreams streams) : Wire.Lease.LeaseBase
 {
     /// <summary>
-    /// The bound to which a requested TTL is clamped. It is more than the store grants, and still fits a TimeSpan.
+    /// The max seconds to which a requested lease TTL is clamped. It is more than the store grants, and still fits a
+    /// TimeSpan.
     /// </summary>
     private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
 
@@ -176,8 +177,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     /// <summary>
-    /// Starts each renewal as its request arrives. It never throws, but passes an error to the reader of
-    /// <paramref name="results"/>.
+    /// Reads a client's keep-alive requests, starts each lease renewal as its request arrives, and writes the renewal's
+    /// task to <paramref name="results"/>. It never throws, but passes an error to the reader of that channel.
     /// </summary>
     private static async Task ReadAsync(
         ILoomReplica store,

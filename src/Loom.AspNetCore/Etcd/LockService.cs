@@ -29,7 +29,10 @@ internal sealed class LockService(Callers callers, HeaderSource headers, OpenStr
             };
         });
 
-    /// <summary>Deletes the key, no matter which client holds it and whether it is there, as etcd does.</summary>
+    /// <summary>
+    /// Releases a lock by deleting the key that the request names. As in etcd, it does not matter which client holds
+    /// the lock, or whether the key exists.
+    /// </summary>
     public override async Task<Wire.UnlockResponse> Unlock(Wire.UnlockRequest request, ServerCallContext context)
     {
         DeleteResult result = await callers

@@ -135,8 +135,8 @@ internal sealed class LoginRequest(string user, string password, IPAddress? addr
     public string Peer => peer;
 
     /// <summary>
-    /// The network that the caller's address belongs to. Logins from different networks take turns, so that one cannot
-    /// shut out the others.
+    /// The network that the caller's IP address belongs to. Password checks are queued by network and served in turn,
+    /// so that a flood of logins from one network cannot shut out the others.
     /// </summary>
     public string Origin => address is null ? "" : UnfinishedHandshakes<object>.NetworkOf(address).ToString();
 

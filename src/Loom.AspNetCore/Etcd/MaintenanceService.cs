@@ -204,9 +204,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// Sends one message of a snapshot, with a timeout. A reader that has stopped would hold one of the two places for
-    /// snapshots, and history that compaction should free. The timeout resets the stream, so that reader finds its call
-    /// cancelled.
+    /// Sends one message of a snapshot, with a timeout. A client that has stopped reading would count towards the limit
+    /// of two snapshots at a time, and hold old revisions that compaction should free. The timeout resets the stream,
+    /// so that client finds its call cancelled.
     /// </summary>
     private async Task SendAsync(
         IServerStreamWriter<Wire.SnapshotResponse> stream,

@@ -79,8 +79,9 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     }
 
     /// <summary>
-    /// Releases the call's memory when the call has ended. That is needed because gRPC never completes the reader, and
-    /// leaves a request that it refuses unread. A read of a stream may still be under way.
+    /// Returns the memory that the call's requests hold to the <see cref="RequestBudget"/>, when the gRPC call has
+    /// ended. That is needed because gRPC never completes the reader, and leaves a request that it refuses unread. A
+    /// read of a stream may still be under way.
     /// </summary>
     public void End()
     {

@@ -8,7 +8,10 @@ namespace Loom.AspNetCore.Etcd;
 /// <param name="share">The limit for the requests of one connection.</param>
 internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
 {
-    /// <summary>The bytes that a call may hold without using the budget. More is taken in steps of this size.</summary>
+    /// <summary>
+    /// The bytes that a call's request may hold without counting towards the shared memory limit. A larger request
+    /// reserves memory in multiples of this size.
+    /// </summary>
     public const int FreeBytes = 64 * 1024;
 
     private readonly Lock gate = new();
@@ -20,8 +23,8 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
     public long Taken => taken.Total;
 
     /// <summary>
-    /// Creates a budget of a fraction of the memory that the process may use. One connection may hold half of the
-    /// budget.
+    /// Creates a limit for the memory of requests, as a fraction of the memory that the process may use. One connection
+    /// may hold half of it.
     /// </summary>
     /// <param name="part">The divisor. For example, 16 gives a sixteenth of the memory.</param>
     /// <param name="least">The min size of the budget in bytes.</param>

@@ -17,7 +17,9 @@ internal sealed class MessageShape(MessageDescriptor type)
 
     public MessageDescriptor Type { get; } = type;
 
-    /// <summary>Whether this is a read or a write of Loom.Client, which may hold a large transaction.</summary>
+    /// <summary>
+    /// Whether this message type is the read or the write request of Loom.Client, which may hold a large transaction.
+    /// </summary>
     public bool IsOfLoomClient =>
         Type == Client.Protos.WriteRequest.Descriptor || Type == Client.Protos.ReadRequest.Descriptor;
 
@@ -84,8 +86,8 @@ internal sealed class MessageShape(MessageDescriptor type)
     }
 
     /// <summary>
-    /// Reads how many bytes of a field are left to skip. A varint is consumed here, and the start and the end of a
-    /// group count as fields of their own.
+    /// Reads how many bytes to skip for a protobuf field of this wire type, and returns false if the bytes are
+    /// malformed. A varint is consumed here, and the start and the end of a group count as fields of their own.
     /// </summary>
     private static bool TryReadLength(ref SequenceReader<byte> reader, int wireType, out ulong length)
     {

@@ -25,8 +25,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     private const int PieceBytes = 64 * 1024;
 
     /// <summary>
-    /// The size up to which a flush has no timeout. Most responses and events are smaller, and the server's own buffers
-    /// hold them.
+    /// The size up to which a response is flushed to its client without a timeout. Most responses and events are
+    /// smaller, and the server's own buffers hold them.
     /// </summary>
     public const int SmallBytes = 16 * 1024;
 
@@ -45,7 +45,10 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
 
     public override long UnflushedBytes => direct.UnflushedBytes + kept + used;
 
-    /// <summary>True if nothing is kept back, and so little was written that the flush needs no timeout.</summary>
+    /// <summary>
+    /// True if no bytes of the response wait in this class's buffers, and so little was written that the flush needs no
+    /// timeout.
+    /// </summary>
     public bool IsSmall => last is null && written <= SmallBytes;
 
     public override Memory<byte> GetMemory(int sizeHint = 0) =>
@@ -78,7 +81,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     }
 
     /// <summary>
-    /// Writes directly, without pieces. The gateway uses it for a message of a stream, which must stay one HTTP chunk.
+    /// Writes bytes straight to the response, without splitting them into pieces that each have a timeout. The JSON
+    /// gateway uses it for a message of a stream, which must stay one HTTP chunk.
     /// </summary>
     public override ValueTask<FlushResult> WriteAsync(
         ReadOnlyMemory<byte> source,
@@ -86,7 +90,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     ) => direct.WriteAsync(source, cancellationToken);
 
     /// <summary>
-    /// Sends what is left when the call has ended, and waits until the client has received it or a piece has timed out.
+    /// Sends the rest of a large response, piece by piece, when the gRPC call has ended. It waits until the client has
+    /// received all of it, or has taken too long for one piece.
     /// </summary>
     public async Task FinishAsync(CancellationToken aborted)
     {
@@ -120,8 +125,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     public Task StartAsync(CancellationToken cancellationToken = default) => body.StartAsync(cancellationToken);
 
     /// <summary>
-    /// Returns whether the next bytes are kept back instead of written directly. If so, it makes room for them in the
-    /// last piece.
+    /// Returns whether the next bytes of the response are buffered here, to be sent later in pieces, instead of written
+    /// directly. If so, it makes room for <paramref name="sizeHint"/> bytes in the last buffer.
     /// </summary>
     private bool IsKept(int sizeHint)
     {

@@ -33,7 +33,7 @@ internal sealed class RangeChunks(
     private long sent;
     private long pairsPerChunk = 16;
 
-    /// <summary>Reads the range and sends all its chunks.</summary>
+    /// <summary>Reads a range of keys, and streams it to the client in several messages (chunks).</summary>
     /// <param name="query">The range, in key order and without filters.</param>
     /// <param name="readFirst">Reads the first chunk, with the consistency that the client asked for.</param>
     public async Task SendAsync(RangeQuery query, Func<RangeQuery, ValueTask<RangeResult>> readFirst)
@@ -52,7 +52,8 @@ internal sealed class RangeChunks(
         store.RangeAsync(query, ReadConsistency.Local, CancellationToken.None);
 
     /// <summary>
-    /// Reads and sends the next chunk, with fewer pairs if it was too large. Returns false if it was the last chunk.
+    /// Reads the next key-value pairs of the range, and sends them as one message (chunk). If they are too large, it
+    /// reads fewer. Returns false if that was the last chunk.
     /// </summary>
     private async Task<bool> SendChunkAsync(Func<RangeQuery, ValueTask<RangeResult>> read)
     {
@@ -100,8 +101,8 @@ internal sealed class RangeChunks(
     }
 
     /// <summary>
-    /// Moves the start of the remaining range behind these pairs, and adapts the number of pairs per chunk to their
-    /// size. Returns false if the range ends there.
+    /// Moves the start of the unsent range past the pairs that were just read, and adapts the number of pairs per
+    /// message to their size. Returns false if the range ends there.
     /// </summary>
     private bool MoveBehind(IReadOnlyList<KeyValue> pairs)
     {

@@ -14,13 +14,14 @@ namespace Loom.AspNetCore.Etcd;
 internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget budget, string connection = "")
 {
     /// <summary>
-    /// The size up to which a message needs nothing from the budget, whatever is in it, because each part takes at
-    /// least two bytes.
+    /// The size up to which a request needs no memory from the shared budget, whatever is in it. Each protobuf field or
+    /// JSON value takes at least two bytes, so such a request cannot have many.
     /// </summary>
     public const int SmallBytes = MemoryBudget.FreeBytes / (1 + (BytesPerPart / 2));
 
     /// <summary>
-    /// The estimated memory of a part beside its text: the parser's rows, and the object or the entry that it becomes.
+    /// The estimated memory that one protobuf field or JSON value of a request takes beside its text: the parser's
+    /// rows, and the object or the entry that it becomes.
     /// </summary>
     private const int BytesPerPart = 128;
 
@@ -30,20 +31,22 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     private const int JsonGrowth = 4;
 
     /// <summary>
-    /// The parts that any request may have beside those of its operations. It is far more than a normal request needs:
-    /// a transaction with a condition and two puts has 25 values.
+    /// How many protobuf fields or JSON values any request may have, in addition to the allowance for each of its
+    /// operations. It is far more than a normal request needs: a transaction with a condition and two puts has 25
+    /// values.
     /// </summary>
     private const int PlainParts = 65_536;
     private const int PartsPerOperation = 32;
 
     /// <summary>
-    /// The parts allowed for each operation of Loom.Client. A put with its lease and its indexed values has six fields,
-    /// and a condition has five.
+    /// How many protobuf fields a request of Loom.Client may have for each operation. A put with its lease and its
+    /// indexed values has six fields, and a condition has five.
     /// </summary>
     private const int PartsPerLoomOperation = 8;
 
     /// <summary>
-    /// The budget is a sixteenth of the process's memory, but always has room for four of the largest requests.
+    /// The divisor that gives the memory for all requests together: they get a sixteenth of the process's memory, but
+    /// always room for four of the largest requests.
     /// </summary>
     private const int PartOfMemory = 16;
     private const int LargestAtATime = 4;
@@ -63,12 +66,16 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
         );
     }
 
-    /// <summary>Returns a view of the same budget with other limits for one request.</summary>
+    /// <summary>
+    /// Returns an instance that shares this memory budget, but has other limits for one request: on its bytes as JSON,
+    /// and on its number of fields or JSON values.
+    /// </summary>
     public RequestBudget With(int jsonBytes, int parts) => new(jsonBytes, parts, budget);
 
     /// <summary>
-    /// Returns a view of the same budget for Loom.Client, whose transactions are not bound by etcd's limit on
-    /// operations. A server with little memory allows only as many parts as one connection has room for.
+    /// Returns an instance that shares this memory budget, but allows more fields in a request, because the
+    /// transactions of Loom.Client are not bound by etcd's limit on operations. A server with little memory allows only
+    /// as many fields as one connection has room for.
     /// </summary>
     public RequestBudget ForLoomClient()
     {
@@ -83,8 +90,8 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     public RequestBudget Of(HttpContext call) => new(maxJsonBytes, maxParts, budget, call.Connection.Id ?? "");
 
     /// <summary>
-    /// Raises the bytes that a request holds until they cover its size and its parts so far. Returns false if the
-    /// budget has no room.
+    /// Reserves more memory for a request that is being read, until <paramref name="held"/> covers its bytes and its
+    /// parts (fields or JSON values) so far. Returns false if the budget has no room.
     /// </summary>
     public bool TryGrow(ref long held, long bytes, int parts) =>
         budget.TryGrow(connection, ref held, Cost(bytes, parts));

@@ -33,8 +33,8 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     public const int SmallBytes = 64 << 10;
 
     /// <summary>
-    /// The size up to which a range is read first, and asks for its memory afterwards (<see cref="TryHold"/>). That is
-    /// safe, because only as many are read at a time as the thread pool has threads.
+    /// The max size of a response for which a range is read first, and its memory is reserved afterwards
+    /// (<see cref="TryHold"/>). That is safe, because only as many are read at a time as the thread pool has threads.
     /// </summary>
     public const int PageBytes = 256 << 10;
 
@@ -45,7 +45,8 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     private const int LongReadBytes = 1 << 20;
 
     /// <summary>
-    /// A response is in memory twice while it is sent: as key-value pairs, and as bytes for the connection.
+    /// How many times a response is in memory while it is sent: once as key-value pairs, and once as bytes for the
+    /// connection.
     /// </summary>
     private const int Copies = 2;
 
@@ -82,15 +83,16 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         );
 
     /// <summary>
-    /// Waits for memory, and then runs a write that has a large response. Unlike <see cref="ReadAsync{T}"/> it takes no
-    /// reader's turn, because it waits for other members, for seconds if there is no quorum.
+    /// Waits for <paramref name="needed"/> bytes of memory, and then runs a write that has a large response, passing it
+    /// the granted bytes. Unlike <see cref="ReadAsync{T}"/> it does not count towards the limit on concurrent reads,
+    /// because it waits for other members, for seconds if there is no quorum.
     /// </summary>
     public Task<T> WriteAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> write) =>
         HoldAsync(context, needed, bytes => write(bytes).AsTask(), untilCallEnds: true);
 
     /// <summary>
-    /// Holds memory for one message of a stream while <paramref name="send"/> reads and sends it, and releases the
-    /// memory afterwards.
+    /// Reserves <paramref name="needed"/> bytes for one message of a streaming response while <paramref name="send"/>
+    /// reads and sends that message, and releases the memory afterwards.
     /// </summary>
     public Task<T> HoldWhileAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> send) =>
         HoldAsync(context, needed, send, untilCallEnds: false);
@@ -122,8 +124,9 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     private static int CopiesOf(HttpContext call) => call.Features.Get<ResponseCopies>()?.Number ?? Copies;
 
     /// <summary>
-    /// Asks the reserve for memory if the response needs at most a 64th of the budget, and else the rest. With the
-    /// default limits, a response of the largest value still uses the reserve.
+    /// Requests memory for a response. One that needs at most a 64th of the budget uses the pool that is reserved for a
+    /// few values, and a larger one uses the pool for long ranges. With the default limits, a response of the largest
+    /// value still uses the reserved pool.
     /// </summary>
     private ResponseMemory.Lease? Request(HttpContext call, long needed) =>
         (needed <= bytes / 64 ? values : ranges).Request(call.Connection.Id ?? "", needed);

@@ -19,7 +19,8 @@ internal sealed class ResponseMemory(long bytes, long share)
     public long Taken => taken.Total;
 
     /// <summary>
-    /// Asks for memory, which is granted at once or later. The caller must dispose of the lease in both cases.
+    /// Requests <paramref name="needed"/> bytes for a response on this connection. They are granted at once or later,
+    /// and the caller must dispose of the returned reservation in both cases.
     /// </summary>
     /// <returns>The lease, or null if too many responses are waiting already.</returns>
     public Lease? Request(string connection, long needed)

@@ -26,7 +26,10 @@ internal sealed class SharedClaims
         }
     }
 
-    /// <summary>Records that one of the calls has created the claim in the store.</summary>
+    /// <summary>
+    /// Records that one of the lock or election calls that wait with this key (their claim) has created the key in the
+    /// store.
+    /// </summary>
     public void Entered(ByteString key)
     {
         lock (claims)
@@ -36,7 +39,9 @@ internal sealed class SharedClaims
     }
 
     /// <summary>
-    /// Records the end of a call, and returns whether that call must now remove the claim from the store.
+    /// Records the end of a lock or election call that has waited with this key (its claim). Returns whether the caller
+    /// must delete the key, which is so if it was the last such call, one of them has created the key, and none has
+    /// won.
     /// </summary>
     public bool Leave(ByteString key, bool won)
     {

@@ -51,8 +51,8 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
         };
 
     /// <summary>
-    /// Consumes and parses the request if it can take the fast path. Otherwise it returns null, and has consumed
-    /// nothing.
+    /// Consumes and parses a gRPC request if it can bypass ASP.NET Core's routing: it is one small message that has
+    /// arrived whole, and a leader is known. Otherwise it returns null, and has consumed nothing.
     /// </summary>
     private T? Take<T>(HttpContext context, MessageParser<T> parser)
         where T : class, IMessage<T>

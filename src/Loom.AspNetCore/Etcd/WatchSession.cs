@@ -33,12 +33,14 @@ internal sealed class WatchSession(
     private readonly HashSet<long> canceled = [];
     private long nextId;
 
-    /// <summary>Releases the session's semaphore. Call it only after <see cref="RunAsync"/> has ended.</summary>
+    /// <summary>
+    /// Disposes of the semaphore of this watch stream. Call it only after <see cref="RunAsync"/> has ended.
+    /// </summary>
     public void Dispose() => turn.Dispose();
 
     /// <summary>
-    /// Runs both loops until <paramref name="ending"/> is cancelled. A client that has sent its last request still gets
-    /// its events.
+    /// Serves the watch stream, by reading the client's requests and sending it events, until <paramref name="ending"/>
+    /// is cancelled. A client that has sent its last request still gets its events.
     /// </summary>
     public async Task RunAsync(IAsyncStreamReader<Wire.WatchRequest> requests, CancellationTokenSource ending)
     {

@@ -24,7 +24,10 @@ internal enum MemberCondition
     /// </summary>
     Unheard,
 
-    /// <summary>The member was not asked, because the viewer is an observer, which asks no member.</summary>
+    /// <summary>
+    /// The member's condition is unknown, because the node that reports on the cluster is an observer, which asks no
+    /// member.
+    /// </summary>
     NotAsked,
 }
 
@@ -44,7 +47,7 @@ internal sealed record ClusterObservation
 
     public bool IsFormed { get; init; } = true;
 
-    /// <summary>True if the viewer knows a leader that has a quorum.</summary>
+    /// <summary>True if the member that reports on the cluster knows a leader that has a quorum.</summary>
     public bool HasLeader { get; init; }
 
     /// <summary>The voters that the leader cannot count on for a quorum.</summary>
@@ -52,10 +55,12 @@ internal sealed record ClusterObservation
 
     public IReadOnlyCollection<CutLink> Cuts { get; init; } = [];
 
-    /// <summary>The members that wait for a copy of another member's state. They may vote, but cannot serve.</summary>
+    /// <summary>
+    /// The members that wait for a copy of the store's data from another member. They may vote, but cannot serve.
+    /// </summary>
     public IReadOnlyCollection<MemberId> WithoutState { get; init; } = [];
 
-    /// <summary>The members that are heard, and do not wait for a state.</summary>
+    /// <summary>The members that are known to be alive, and do not wait for a copy of the store's data.</summary>
     public Member[] WithState =>
         [
             .. Configuration.Members.Where(member =>
@@ -64,8 +69,8 @@ internal sealed record ClusterObservation
         ];
 
     /// <summary>
-    /// True if some members wait for a state, and those that have one are all in one datacenter. The data is then less
-    /// safe than the votes suggest.
+    /// True if some members wait for a copy of the store's data, and those that have the data are all in one
+    /// datacenter. The data is then less safe than the votes suggest.
     /// </summary>
     public bool IsStateAtRisk => WithoutState.Count > 0 && WithState.DistinctBy(one => one.Datacenter).Count() < 2;
 

@@ -11,7 +11,9 @@ internal enum ClusterCondition
     /// <summary>The cluster has a quorum, and an operator should act.</summary>
     Degraded,
 
-    /// <summary>The viewer has no quorum. The members that it does not hear may have one.</summary>
+    /// <summary>
+    /// The member that reports on the cluster has no quorum. The members that it does not hear may have one.
+    /// </summary>
     NoQuorum,
 }
 

@@ -21,7 +21,10 @@ internal sealed class GrpcHealthService(HealthProbe probe) : Loom.Client.Protos.
         return Task.FromResult(new HealthCheckResponse { Status = Current() });
     }
 
-    /// <summary>Sends the state at once and at each change, until the caller goes.</summary>
+    /// <summary>
+    /// Streams whether the server is serving, at once and at each change, until the client disconnects or the node
+    /// stops.
+    /// </summary>
     public override async Task Watch(
         HealthCheckRequest request,
         IServerStreamWriter<HealthCheckResponse> responseStream,

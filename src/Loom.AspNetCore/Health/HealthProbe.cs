@@ -31,8 +31,8 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     public string? Refusal => Readiness.Refusal(store, Stopping);
 
     /// <summary>
-    /// Returns why no new client can connect, or null if one can. It is not part of <see cref="Refusal"/>, because a
-    /// client that is connected should stay.
+    /// A function that returns why the client port can take no new connection, or null if it can. It is not part of
+    /// <see cref="Refusal"/>, because a client that is connected should stay.
     /// </summary>
     public Func<string?> PortFault { get; set; } = static () => null;
 

@@ -24,7 +24,9 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
     private const string Reset = "The client reset the request stream.";
     private const string Aborted = "The request stream was aborted.";
 
-    /// <summary>Registers this class as the logger factory of a host.</summary>
+    /// <summary>
+    /// Registers this logger factory in a host, so that three harmless errors of gRPC stay out of the host's log.
+    /// </summary>
     public static void Use(IServiceCollection services) =>
         services.AddSingleton<ILoggerFactory>(provider => new CallLog(
             new LoggerFactory(

@@ -47,8 +47,8 @@ internal static class GracefulClose
     }
 
     /// <summary>
-    /// Waits until the client closes the connection, and discards what it still sends, which belongs to calls that were
-    /// not accepted.
+    /// Waits a short time for the client of a stopping node to close its connection. It discards what the client still
+    /// sends, which belongs to calls that were not accepted.
     /// </summary>
     private static async Task AwaitClientAsync(PipeReader input, CancellationToken closed)
     {

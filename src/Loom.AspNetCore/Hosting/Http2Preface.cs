@@ -26,7 +26,9 @@ internal static class Http2Preface
         connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Protocol.Instance);
     }
 
-    /// <summary>Peeks at the first bytes of a connection, and leaves them unread.</summary>
+    /// <summary>
+    /// Finds out whether a connection speaks HTTP/2, by peeking at its first bytes, which it leaves unread.
+    /// </summary>
     /// <returns>True for HTTP/2 and false for anything else, or null if the peer has left or stayed silent for too
     /// long.</returns>
     public static async ValueTask<bool?> FindAsync(

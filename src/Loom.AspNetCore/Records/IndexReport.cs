@@ -6,7 +6,10 @@ namespace Loom.AspNetCore.Records;
 /// </summary>
 internal sealed record IndexReport
 {
-    /// <summary>The seconds without progress after which the doctor warns, even though the application runs.</summary>
+    /// <summary>
+    /// The seconds for which an index may make no progress before the doctor warns, even though the application that
+    /// should update it runs.
+    /// </summary>
     public const int UnchangedTooLong = 600;
 
     public string Map { get; set; } = "";
@@ -23,13 +26,14 @@ internal sealed record IndexReport
     public long Pending { get; set; }
 
     /// <summary>
-    /// True if a running process has declared the map. That process builds the index and indexes pending records by
-    /// itself.
+    /// True if a running process of the application has declared the map. That process builds the index by itself, and
+    /// indexes the records that are not indexed yet.
     /// </summary>
     public bool HasProcess { get; set; }
 
     /// <summary>
-    /// How many seconds ago this member first saw the index unbuilt, or saw its first pending record.
+    /// How many seconds ago this member first saw that the index is not built, or first saw the first of the records
+    /// that still wait to be indexed.
     /// </summary>
     public double UnchangedSeconds { get; set; }
 }

@@ -80,7 +80,10 @@ internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsCo
             ? mark.CreateRevision
             : index.Stored.Created;
 
-    /// <summary>Identifies one fault of an index from one survey to the next.</summary>
+    /// <summary>
+    /// Identifies one fault of an index (it is not built, or a record waits to be indexed), so that a later examination
+    /// can tell that it is still the same fault.
+    /// </summary>
     /// <param name="Map">The name of the map.</param>
     /// <param name="Index">The id of the index.</param>
     /// <param name="Cause">The revision that defined the unbuilt index, or that made its first record pending.</param>

@@ -12,14 +12,20 @@ internal static class KeyPartText
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
     private static readonly string[] TimeOfDayFormats = ["HH:mm:ss.FFFFFFF", "HH:mm"];
 
-    /// <summary>Returns the stored text for a value that a person has written.</summary>
+    /// <summary>
+    /// Converts one part of a record's key, or an indexed value, from the text that a person has written into the text
+    /// that a map stores.
+    /// </summary>
     /// <param name="form">The kind of value, one of <see cref="KeyForms"/>.</param>
     /// <param name="text">The value, without quotes.</param>
     /// <returns>The stored text, or null if the text is not a value of this form.</returns>
     public static string? Parse(string form, string text) =>
         ValueOf(form, text) is { } value ? KeyPart.Write(value.GetType(), value) : null;
 
-    /// <summary>Returns an example value of this form, for an error message.</summary>
+    /// <summary>
+    /// Returns an example of how to write a key or an indexed value of this kind, such as a date or a GUID, for an
+    /// error message.
+    /// </summary>
     public static string Example(string form) =>
         form switch
         {

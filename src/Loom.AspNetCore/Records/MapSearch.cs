@@ -71,7 +71,10 @@ internal static class MapSearch
             ? KeyText.Of(key[..length])
             : null;
 
-    /// <summary>Returns the next key that could belong to another map.</summary>
+    /// <summary>
+    /// Returns the key at which a search for maps continues after <paramref name="key"/>. It skips the rest of that
+    /// map's records or index data, and the keys of jobs.
+    /// </summary>
     private static ReadOnlyMemory<byte> Behind(ReadOnlyMemory<byte> key) =>
         IsOfJobs(key)
             ? JobRange.End

@@ -21,7 +21,9 @@ internal sealed record MapState(
     IReadOnlyList<IndexStatus> Indexes
 )
 {
-    /// <summary>The max number of pending records that are listed for one index.</summary>
+    /// <summary>
+    /// The max number of keys that are listed, for one index, of the records that are not indexed yet.
+    /// </summary>
     private const int MaxPendingKeys = 20;
 
     public static async Task<MapState> ReadAsync(
@@ -63,7 +65,10 @@ internal sealed record MapState(
             };
     }
 
-    /// <summary>Returns the keys of the first pending records of an index, as people write them.</summary>
+    /// <summary>
+    /// Returns the keys of the first records that the application has not indexed in this index yet, as people write
+    /// them.
+    /// </summary>
     public string[] PendingKeys(IndexStatus index)
     {
         int prefix = Keys.Pending(index.Stored.Id).Start.Length;

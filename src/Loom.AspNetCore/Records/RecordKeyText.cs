@@ -15,14 +15,19 @@ namespace Loom.AspNetCore.Records;
 /// several <i>readings</i>, which are the stored keys that it could mean.</remarks>
 internal static class RecordKeyText
 {
-    /// <summary>The max number of parts in a tuple key. It also bounds the number of readings of a text.</summary>
+    /// <summary>
+    /// The max number of parts in a tuple key. It also bounds how many stored keys one written text can mean.
+    /// </summary>
     private const int MaxParts = 7;
 
     /// <summary>Returns the text that people see and write for a stored key.</summary>
     /// <param name="id">The stored key, without the prefix of its map.</param>
     public static string Show(ReadOnlySpan<byte> id) => Join(id, ShowPart);
 
-    /// <summary>Shows the stored text of each part in quotes, which has only one reading.</summary>
+    /// <summary>
+    /// Returns the key of a record with the stored text of each part in quotes. Unlike the usual spelling, that text
+    /// can mean only one stored key.
+    /// </summary>
     public static string ShowQuoted(ReadOnlySpan<byte> id) => Join(id, Quote);
 
     /// <summary>Returns the stored key for which <see cref="Show"/> returns this text.</summary>
@@ -66,13 +71,15 @@ internal static class RecordKeyText
     }
 
     /// <summary>
-    /// For each reading of a text, returns the range of the records whose keys start with these whole parts.
+    /// Returns the ranges of the records whose tuple keys start with the whole parts that a person has written. There
+    /// is one range for each stored key that the text can mean, as <c>42</c> can be a number or a string.
     /// </summary>
     public static IEnumerable<KeyRange> RangesOf(MapKeys map, string text) =>
         Readings(text).Select(id => new KeyRange(map.Record(id), map.Record([.. id, (byte)KeyFormat.AfterSeparator])));
 
     /// <summary>
-    /// Returns the stored parts that one written part could mean. The first is the one that <see cref="Show"/> means.
+    /// Returns the stored forms that one written part of a record's key could mean, as <c>42</c> can be a number or a
+    /// string. The first is the one that <see cref="Show"/> means.
     /// </summary>
     private static byte[][] ReadingsOf(KeyWord word)
     {

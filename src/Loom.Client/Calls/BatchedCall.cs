@@ -20,13 +20,17 @@ internal sealed class BatchedCall(CallBatch batch, BatchItem item) : IThreadPool
     /// </summary>
     public Task<IMessage?> Response => completion.Task;
 
-    /// <summary>Whether the call has its result, or its caller has left. The lock of the batch guards it.</summary>
+    /// <summary>
+    /// Whether the call has its result, or its caller has stopped waiting. The lock of its <see cref="CallBatch"/>
+    /// guards it.
+    /// </summary>
     public bool HasEnded { get; set; }
 
     /// <summary>
-    /// Resumes the caller in a work item of its own, so that its code cannot hold up the other callers. The item goes
-    /// to the pool's global queue, which keeps its order. So all callers of one response run before the next batch is
-    /// sent, and their next calls share a request again.
+    /// Hands a call its result or its failure. The caller resumes in a thread pool work item of its own, so that its
+    /// code cannot hold up the other callers of the batch. The item goes to the pool's global queue, which keeps its
+    /// order. So all callers of one response run before the next batch is sent, and their next calls share a request
+    /// again.
     /// </summary>
     public void Resume(IMessage? result, Exception? failure)
     {

@@ -30,7 +30,8 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     private AsyncServerStreamingCall<BatchResponse>? stream;
 
     /// <summary>
-    /// Adds a call whose request has <paramref name="size"/> bytes. Returns null if the batch is full or was sent.
+    /// Adds a call, whose request has <paramref name="size"/> bytes, to the calls that will be sent in one gRPC
+    /// request. Returns null if this batch is full or was sent.
     /// </summary>
     public BatchedCall? TryAdd(BatchItem item, int size)
     {
@@ -50,8 +51,8 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     }
 
     /// <summary>
-    /// Records that the caller of this call has stopped waiting. If no other caller waits either, the request is
-    /// cancelled.
+    /// Records that the caller of one call in this batch has stopped waiting. If no other caller waits either, the gRPC
+    /// request that carries the batch is cancelled.
     /// </summary>
     public void Leave(BatchedCall call)
     {
@@ -65,7 +66,8 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     }
 
     /// <summary>
-    /// Sends the calls whose callers still wait, and completes each of them. The returned task never fails.
+    /// Sends, in one gRPC request, the calls of this batch whose callers still wait, and completes each of them. The
+    /// returned task never fails.
     /// </summary>
     [SuppressMessage("Design", "CA1031", Justification = "The callers get the error.")]
     public async Task SendAsync()
@@ -136,8 +138,9 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     }
 
     /// <summary>
-    /// Returns the error for the calls that have no result yet, or null if the server has started none of them. The
-    /// reason may then lie in the batch, for example in its size, so each call must get a response of its own.
+    /// Returns the error for the calls that have no result when the gRPC request that carries them fails. Returns null
+    /// if the server has started none of them. The cause may then be the batch itself, for example its size, so each
+    /// call must be sent alone.
     /// </summary>
     private Exception? FailureOf(Exception exception)
     {

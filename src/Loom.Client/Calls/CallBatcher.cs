@@ -23,12 +23,16 @@ internal sealed class CallBatcher
     // A batch is removed when it is sent, so this holds only the identities that are calling at this moment.
     private readonly Dictionary<Route, CallBatch> collecting = [];
 
-    /// <summary>Runs the sending of a new batch. A test replaces it, to decide which calls share a batch.</summary>
+    /// <summary>
+    /// The function that schedules the sending of a new batch of calls, by default on the thread pool. A test replaces
+    /// it, to decide which calls share a batch.
+    /// </summary>
     public Action<Action> Schedule { get; set; } =
         static send => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), send, preferLocal: false);
 
     /// <summary>
-    /// Adds the request of a call to a batch. Returns null if the caller must send the request alone.
+    /// Adds the request of a call to a batch, which is one gRPC request that several calls share. Returns null if the
+    /// caller must send the request alone.
     /// </summary>
     /// <param name="server">The server to call. Its <see cref="ServerConnection.CallsUnderWay"/> already counts this
     /// call.</param>
@@ -75,8 +79,9 @@ internal sealed class CallBatcher
     }
 
     /// <summary>
-    /// Wraps a request as an item of a batch, or returns null if it is not a small read or a write in a session. A
-    /// request whose response may be large is left out, because the server would only ask the client to send it alone.
+    /// Wraps a request so that it can share one gRPC request (a batch) with others. Returns null unless it is a small
+    /// read, or a write with a sequence number, which is safe to retry. A request whose response may be large is left
+    /// out, because the server would only ask the client to send it alone.
     /// </summary>
     private static BatchItem? ItemOf(IMessage? request) =>
         request switch
@@ -112,7 +117,8 @@ internal sealed class CallBatcher
     }
 
     /// <summary>
-    /// The server of a request and what its headers say. Only calls that agree in all three can share a batch.
+    /// What calls must have in common to share one gRPC request (a batch): the server, the <see cref="ClientHistory"/>
+    /// in which they started, and the login token.
     /// </summary>
     private readonly record struct Route(ServerConnection Server, ClientHistory History, string? Token);
 }

@@ -194,7 +194,10 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         }
     }
 
-    /// <summary>Waits until the client has a server, and the caller has logged in.</summary>
+    /// <summary>
+    /// Waits until the client has a server, logs the caller in if needed, and returns that server and the headers with
+    /// the caller's token.
+    /// </summary>
     private async ValueTask<(ServerConnection Server, Metadata Login)> ChooseAsync(ClientCall call, Credentials caller)
     {
         while (true)
@@ -238,8 +241,9 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         settings.IsForCommand ? DateTime.UtcNow + call.Left + DeadlineMargin : null;
 
     /// <summary>
-    /// Throws if the client has left the call's history meanwhile, for example after a restore. A response from the old
-    /// history must not be mistaken for one from the new history.
+    /// Throws if the cluster was restored or has lost writes since the call started, which ends the call's
+    /// <see cref="ClientHistory"/>. The same revisions may now mean other data, so a response from before must not be
+    /// mistaken for one from after.
     /// </summary>
     private static void ThrowIfHistoryEnded(ClientCall call)
     {

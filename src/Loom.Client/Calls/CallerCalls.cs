@@ -23,7 +23,10 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
 
     public bool IsView => isView;
 
-    /// <summary>Runs any unary RPC that does not use the client's write session.</summary>
+    /// <summary>
+    /// Runs any unary RPC, with the retries that its <paramref name="kind"/> allows. It is not for the writes that get
+    /// a sequence number from <see cref="SessionWrites"/>.
+    /// </summary>
     public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         CallKind kind,
         TRequest request,
@@ -50,8 +53,8 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         );
 
     /// <summary>
-    /// Starts a call and its timeout. If <paramref name="history"/> is null, the call belongs to the client's current
-    /// history.
+    /// Creates the state of a new call, and starts its timeout. The call fails once <paramref name="history"/> has
+    /// ended, as it does when the cluster is restored. If that is null, the client's current one is used.
     /// </summary>
     public ClientCall Begin(CallKind kind, CancellationToken token, StoreHistory? history = null)
     {

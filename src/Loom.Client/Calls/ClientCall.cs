@@ -16,13 +16,14 @@ internal enum CallKind
     Renewal,
 
     /// <summary>
-    /// A write with a sequence number in the client's session. A retry is safe, because the cluster applies each number
-    /// once.
+    /// A write with a sequence number in the session that the client has opened at the cluster. A retry is safe,
+    /// because the cluster applies each number once.
     /// </summary>
     SessionWrite,
 
     /// <summary>
-    /// A write outside the session. It could apply twice, so it is retried only if it was certainly not applied.
+    /// A write without a sequence number, so the cluster cannot recognize a retry. It could apply twice, so it is
+    /// retried only if it was certainly not applied.
     /// </summary>
     PlainWrite,
 }
@@ -39,14 +40,17 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
 
     public CallKind Kind => kind;
 
-    /// <summary>The history in which the call started. No attempt is sent to another history (rule H3).</summary>
+    /// <summary>
+    /// The unbroken sequence of revisions in which the call started, which ends if the cluster is restored or loses
+    /// writes. No attempt of the call is sent after that (rule H3).
+    /// </summary>
     public ClientHistory History => history;
 
     public CancellationToken Token => token;
 
     /// <summary>
-    /// True if an attempt of this write may have been applied. A later refusal does not clear it; only the outcome that
-    /// the session has recorded does.
+    /// True if an attempt of this write may have been applied. The refusal of a later attempt does not clear it. Only
+    /// the outcome that the cluster has recorded for the write's sequence number does.
     /// </summary>
     public bool IsInDoubt { get; set; }
 
@@ -64,17 +68,21 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     private bool IsWrite => kind is CallKind.SessionWrite or CallKind.PlainWrite;
 
     /// <summary>
-    /// Creates a call that must run before this one, such as a login. It shares this call's remaining time and token.
+    /// Creates a call that must run before this one, such as a login. It shares this call's remaining time and
+    /// cancellation token.
     /// </summary>
     public ClientCall Step() => new(CallKind.Read, history, Left, token) { MayRetry = MayRetry };
 
     /// <summary>
-    /// Marks a write as in doubt, because the server may have received the request and the response is lost. It does
-    /// nothing for a read.
+    /// Records that this write may have been applied (<see cref="IsInDoubt"/>), because the server may have received
+    /// the request and the response is lost. It does nothing for a read.
     /// </summary>
     public void Doubt() => IsInDoubt |= IsWrite;
 
-    /// <summary>Waits for a task that never fails, for at most <paramref name="most"/> if that is given.</summary>
+    /// <summary>
+    /// Waits for a task that never fails, and throws if this call times out or is cancelled first. If
+    /// <paramref name="most"/> is given, it returns after that time even if the task has not ended.
+    /// </summary>
     /// <exception cref="LoomException">The call has timed out, or its history has ended.</exception>
     /// <exception cref="OperationCanceledException">The caller has cancelled.</exception>
     public async ValueTask WaitAsync(Task task, TimeSpan? most = null)
@@ -89,8 +97,8 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     }
 
     /// <summary>
-    /// Enters a semaphore within the call's time. It reports a timeout or a cancellation as <see cref="WaitAsync"/>
-    /// does.
+    /// Enters a semaphore, waiting no longer than the call's remaining time. It reports a timeout or a cancellation as
+    /// <see cref="WaitAsync"/> does.
     /// </summary>
     public async ValueTask EnterAsync(SemaphoreSlim places)
     {
@@ -180,9 +188,9 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     }
 
     /// <summary>
-    /// Returns the code to report for a write in doubt. It is one of the codes that also come with an unknown outcome
-    /// on a replica. A caller would take any other code for a refusal, and might write again: in smaller parts, after a
-    /// pause, or in another way.
+    /// Returns the error code to report for a write that may or may not have been applied, given the code of its last
+    /// attempt. It is one of the codes that also come with an unknown outcome on a replica. A caller would take any
+    /// other code for a refusal, and might write again: in smaller parts, after a pause, or in another way.
     /// </summary>
     private static LoomErrorCode CodeInDoubt(LoomErrorCode last) =>
         last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.MemberFailed or LoomErrorCode.NewEpoch

@@ -120,8 +120,8 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     }
 
     /// <summary>
-    /// Returns whether a new login may help against this refusal. If so, it drops the token that was refused, so that
-    /// the next attempt logs in.
+    /// Returns whether a new login may help after a server has refused a call with the headers <paramref name="used"/>.
+    /// If so, it drops the token that was refused, so that the next attempt logs in.
     /// </summary>
     public bool Renew(Metadata used, LoomErrorCode refusal)
     {

@@ -21,7 +21,10 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     private readonly CallRunner runner = core.Runner;
     private long next = request.StartRevision;
 
-    /// <summary>The history that the start revision belongs to.</summary>
+    /// <summary>
+    /// The unbroken sequence of revisions that the watch's start revision belongs to. When it ends, as after a restore
+    /// of the cluster, the watch fails.
+    /// </summary>
     public ClientHistory History { get; init; } = core.Servers.History;
 
     /// <summary>
@@ -53,8 +56,9 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     }
 
     /// <summary>
-    /// Returns each message of the watch and the end of each stream, and reconnects after such an end. The first
-    /// message of each stream is a bookmark. The sequence ends only with an exception.
+    /// Returns each message of the watch, and an item each time that its gRPC stream ends, after which it reconnects.
+    /// The first message of each stream is a bookmark, which only reports a revision. The sequence ends only with an
+    /// exception.
     /// </summary>
     public async IAsyncEnumerable<WatchStep> FollowAsync([EnumeratorCancellation] CancellationToken token)
     {
@@ -87,15 +91,16 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     }
 
     /// <summary>
-    /// Returns the request for the next stream. A strict watch starts one revision early, so that the server refuses if
-    /// that one is gone: of the compacted revision itself, a server has only each key's last change (rule S2).
+    /// Returns the request that resumes the watch on a new gRPC stream. If <see cref="IsStrict"/> is set, it starts one
+    /// revision early, so that the server refuses if that one is gone: of the compacted revision itself, a server has
+    /// only each key's last change (rule S2).
     /// </summary>
     private Wire.WatchCreateRequest NextRequest() =>
         new(request) { StartRevision = next > 1 && IsStrict ? next - 1 : next };
 
     /// <summary>
-    /// Advances the watch past a message, and removes from the message the events that the reader already has. A
-    /// message with nothing new becomes a bookmark.
+    /// Advances the watch's next revision past a message from the server, and removes from the message the events that
+    /// were delivered before. A message with nothing new becomes a bookmark, which only reports progress.
     /// </summary>
     private void Take(WatchNews news)
     {
@@ -171,7 +176,9 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         }
     }
 
-    /// <summary>The gRPC stream of the watch at one server. It ends when the client leaves that server.</summary>
+    /// <summary>
+    /// The gRPC stream that carries the watch from one server. It ends when the client fails over to another server.
+    /// </summary>
     private sealed class Stream(
         ServerConnection server,
         Metadata headers,
@@ -187,7 +194,10 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         );
         private AsyncServerStreamingCall<WatchNews>? call;
 
-        /// <summary>The reason why the stream has ended.</summary>
+        /// <summary>
+        /// The error with which this gRPC stream of the watch has ended. If the server has ended it without an error,
+        /// the code is NoQuorum.
+        /// </summary>
         public LoomException Error
         {
             get => field ?? new(LoomErrorCode.NoQuorum, "The server has ended the watch.");

@@ -32,8 +32,8 @@ internal sealed class SequenceWindow
     }
 
     /// <summary>
-    /// Records that the client will not send this number again, whether it knows the outcome or not. The floor may then
-    /// rise.
+    /// Records that the client will not send the write with this sequence number again, whether it knows the outcome or
+    /// not. The lowest number in use (the floor) may then rise, which lets waiting writes start.
     /// </summary>
     public void End(long sequence)
     {

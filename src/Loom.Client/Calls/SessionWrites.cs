@@ -24,8 +24,8 @@ internal sealed class SessionWrites(CallRunner runner)
     public const int MaxWrites = 16 * 1024;
 
     /// <summary>
-    /// The max number of sequence numbers that one write uses. It needs a new one if its session has ended, or if the
-    /// users have changed while it was under way.
+    /// The max number of sequence numbers that one write uses, by which the cluster recognizes its retries. It needs a
+    /// new one if the client's session at the cluster has ended, or if the users have changed while it was under way.
     /// </summary>
     private const int MaxNumbers = 8;
 
@@ -131,8 +131,9 @@ internal sealed class SessionWrites(CallRunner runner)
     }
 
     /// <summary>
-    /// Opens a session, unless another caller has just done so. Callers try one at a time, each with its own
-    /// credentials, so that the bad token of one view does not fail the others.
+    /// Opens a session at the cluster, in which the cluster remembers the outcomes of this client's writes, unless
+    /// another caller has just done so. Callers try one at a time, each with its own credentials, so that the bad token
+    /// of one does not fail the others.
     /// </summary>
     private async ValueTask<Session> OpenAsync(ClientCall call, Credentials caller)
     {
@@ -162,8 +163,9 @@ internal sealed class SessionWrites(CallRunner runner)
     }
 
     /// <summary>
-    /// Returns the open session of the call's history, or null. Each history needs its own session, because disks that
-    /// were rolled back may hold the old session without its last writes.
+    /// Returns the session under which the cluster recognizes retries of this call, or null if one must be opened
+    /// first. Each <see cref="ClientHistory"/> needs its own session, because disks that were rolled back may hold the
+    /// old session without its last writes.
     /// </summary>
     private Session? SessionOf(ClientCall call) =>
         Volatile.Read(ref current) is { } session && session.History == call.History ? session : null;

@@ -4,7 +4,8 @@ using Loom.Client.Protos;
 namespace Loom.Client.Calls;
 
 /// <summary>
-/// One item of <see cref="ResumingWatch.FollowAsync"/>: a message of the watch, or the end of one of its streams.
+/// One item of <see cref="ResumingWatch.FollowAsync"/>: a message of the watch, or the news that its gRPC stream to one
+/// server has ended.
 /// </summary>
 /// <param name="Server">The server of the stream.</param>
 /// <param name="Next">The revision at which the watch continues. With this step, all earlier events were

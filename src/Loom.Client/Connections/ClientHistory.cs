@@ -3,7 +3,10 @@ using Loom.Store.Model;
 
 namespace Loom.Client.Connections;
 
-/// <summary>Holds what a client has seen of one history: the newest revision and the newest log position.</summary>
+/// <summary>
+/// Holds the newest revision and the newest log position that a client has seen in one history, which is the time until
+/// the cluster is restored or loses writes.
+/// </summary>
 /// <remarks>A history is one unbroken sequence of revisions. A new one starts when the cluster is restored or has lost
 /// writes, and the same revisions may then mean other data. Each call belongs to the history in which it started, so a
 /// late response changes nothing in the next one.</remarks>
@@ -20,12 +23,15 @@ internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHi
     public SeenRevision Seen { get; } = new();
 
     /// <summary>
-    /// The newest log position in any response, or null if there was none. Each call sends it, and a server serves the
-    /// call only if it has that entry (rule H1).
+    /// The newest position in the Raft log that any response has reported, or null if none has. Each call sends it, and
+    /// a server serves the call only if it has that log entry (rule H1).
     /// </summary>
     public string? Position => position;
 
-    /// <summary>Records the position in a response, if it is newer than <see cref="Position"/>.</summary>
+    /// <summary>
+    /// Records the Raft log position that a server has sent with a response, if it is newer than
+    /// <see cref="Position"/>.
+    /// </summary>
     /// <param name="told">The position, which ends with the index of its entry. It is null or empty if the server sent
     /// none.</param>
     public void Reach(string? told)

@@ -38,13 +38,16 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private long? unservedSince;
 
     /// <summary>
-    /// The current server, or null if none responds. In that case call <see cref="Start"/>, and wait for
-    /// <see cref="Changed"/>.
+    /// The server that the client calls now, or null if none responds. In that case call <see cref="Start"/>, and wait
+    /// for <see cref="Changed"/>.
     /// </summary>
     public ServerConnection? Server =>
         !isReplaced && current is { Health: >= ServerHealth.Unready } server ? server : null;
 
-    /// <summary>Completes the next time that a property of this class changes.</summary>
+    /// <summary>
+    /// Completes the next time that a property of this class changes, for example when the client has found a server or
+    /// has lost it.
+    /// </summary>
     public Task Changed => changed.Task;
 
     /// <summary>
@@ -54,7 +57,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     public ulong Cluster => current?.Hello.ClusterId ?? 0;
 
     /// <summary>
-    /// The current history. The old history always ends before <see cref="Server"/> returns a server of the next one.
+    /// What the client has seen since the cluster was last restored or lost writes. Such an event ends this object and
+    /// starts a new one, always before <see cref="Server"/> returns a server with the new data.
     /// </summary>
     public ClientHistory History => history;
 
@@ -64,9 +68,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     public bool IsClosed => closed.IsCancellationRequested;
 
     /// <summary>
-    /// How long the client's cluster must have been without a serving server before the client follows its successor. A
-    /// client cannot return from a later cluster, so it must not mistake a slow election for the end of its own
-    /// (rule H2).
+    /// How long no server of the client's cluster must have served before the client moves to a cluster that replaces
+    /// it, as a restored one does. A client cannot return from a later cluster, so it must not mistake a slow election
+    /// for the end of its own (rule H2).
     /// </summary>
     private TimeSpan LeaveTimeout =>
         3 * TimeSpan.FromMilliseconds(Math.Max(1000, current?.Hello.ElectionTimeoutMs ?? 0));
@@ -81,7 +85,10 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a history and starts the next one, unless another call has done so already (rule H3).</summary>
+    /// <summary>
+    /// Ends the client's <see cref="ClientHistory"/> and starts a new one, because the cluster was restored or has lost
+    /// writes. It does nothing if another call has done so already (rule H3).
+    /// </summary>
     /// <param name="old">The history that ends.</param>
     /// <param name="cluster">The id of the next history's cluster.</param>
     /// <param name="position">A log position of the next history, if a server has sent one. No server of the old
@@ -226,7 +233,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private static bool IsServing(ServerConnection? server) => server?.Health >= ServerHealth.Slow;
 
     /// <summary>
-    /// Moves the client to a server of the cluster that takes the place of its own, which no longer serves (rule H2).
+    /// Moves the client to a server of another cluster, such as a restored one, that replaces the client's own cluster,
+    /// which no longer serves (rule H2).
     /// </summary>
     private void Follow(ServerConnection next)
     {

@@ -120,8 +120,8 @@ internal sealed class ServerConnection : IDisposable
     public CancellationToken Left => left.Token;
 
     /// <summary>
-    /// Sends the first ping. If <paramref name="ancestry"/> describes the client's cluster, the server also says
-    /// whether its own cluster continues that one, as it does after a restore.
+    /// Sends the first ping on this connection. If <paramref name="ancestry"/> identifies the client's cluster, the
+    /// server also says whether its own cluster succeeds that one, as it does after a restore.
     /// </summary>
     /// <exception cref="RpcException">The ping has failed.</exception>
     public async Task GreetAsync(ByteString ancestry, CancellationToken token) =>
@@ -144,8 +144,8 @@ internal sealed class ServerConnection : IDisposable
     public void FollowDate(Action<DateSample> onDate) => (dated = onDate)(date);
 
     /// <summary>
-    /// Counts a caller as waiting for this server until it disposes of the result. While a caller waits, silence leads
-    /// to a ping.
+    /// Counts a caller as waiting for this server's response until it disposes of the result. While a caller waits, a
+    /// server that sends nothing is pinged, to find out whether it is alive.
     /// </summary>
     /// <param name="requestBytes">The size of a unary request, or null if the caller reads a stream.</param>
     /// <param name="mustFinish">True if the call cannot be retried elsewhere, so that it may go on as long as the
@@ -175,8 +175,8 @@ internal sealed class ServerConnection : IDisposable
     }
 
     /// <summary>
-    /// Marks a ready server as slow, because a call has timed out there or met a stopping member. The replica may hang
-    /// behind a port that works.
+    /// Lowers the health of a ready server to <see cref="ServerHealth.Slow"/>, because a call has timed out there or
+    /// met a stopping member. The replica may hang behind a port that works.
     /// </summary>
     public void MarkSlow() => Change(static now => now == ServerHealth.Ready ? ServerHealth.Slow : now);
 
@@ -297,8 +297,8 @@ internal sealed class ServerConnection : IDisposable
     }
 
     /// <summary>
-    /// Returns whether the open ping has missed its timeout, and if so checks in the background whether that was a
-    /// false alarm. The max timeout applies while a call waits that cannot be retried elsewhere.
+    /// Returns whether the ping that is under way has missed its timeout, and if so checks in the background whether
+    /// the server was only slow. The max timeout applies while a call waits that cannot be retried elsewhere.
     /// </summary>
     private bool IsPingOverdue()
     {

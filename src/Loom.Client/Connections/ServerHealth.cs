@@ -8,7 +8,9 @@ internal enum ServerHealth
     /// </summary>
     Broken,
 
-    /// <summary>No byte arrives, although a ping is under way. The server may be frozen.</summary>
+    /// <summary>
+    /// The server sends no bytes, although the client waits for the response to a ping. The server may be frozen.
+    /// </summary>
     Silent,
 
     /// <summary>

@@ -38,13 +38,14 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     private ServerConnection? successor;
 
     /// <summary>
-    /// The ancestry of the client's cluster, by which a server can tell whether its own cluster continues that one. If
-    /// it is empty, no other cluster can.
+    /// The encoded identity of the client's cluster and of those from which it was restored. A server tells from it
+    /// whether its own cluster succeeds the client's. If it is empty, no other cluster can.
     /// </summary>
     public ByteString Ancestry { get; init; } = ByteString.Empty;
 
     /// <summary>
-    /// True if no server has served the client yet, so that any ready cluster may take the place of its first one.
+    /// True if no server has served the client yet, so that the client may still move from the first cluster that it
+    /// has met to any other that is ready.
     /// </summary>
     public bool IsUnbound { get; init; }
 
@@ -62,8 +63,8 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         );
 
     /// <summary>
-    /// Returns the ready server of a cluster that continues the client's, if the search has met one, or else null. The
-    /// caller then owns the connection (rule H2).
+    /// Returns a ready server of a cluster that succeeds the client's, as a restored one does, if the search has met
+    /// one, or else null. The caller then owns the connection (rule H2).
     /// </summary>
     public ServerConnection? TakeSuccessor() => Interlocked.Exchange(ref successor, null);
 
@@ -77,7 +78,8 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         RaceAsync(urls, ResolveAsync, token);
 
     /// <summary>
-    /// Greets all addresses at once, and returns a ready server of a cluster that continues the client's, or null.
+    /// Pings all addresses at once, and returns a ready server of a cluster that succeeds the client's, as a restored
+    /// one does. Returns null if there is none.
     /// </summary>
     public async Task<ServerConnection?> FindSuccessorAsync(
         IEnumerable<Uri> urls,
@@ -142,8 +144,9 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     }
 
     /// <summary>
-    /// Resolves a URL, and greets its addresses as separate servers. Falling back only when a connection fails would
-    /// not do, because the operating system of a frozen server still accepts connections.
+    /// Resolves a URL, pings its IP addresses as separate servers, and returns a connection to the best one, or null.
+    /// Falling back only when a connection fails would not do, because the operating system of a frozen server still
+    /// accepts connections.
     /// </summary>
     private async Task<ServerConnection?> ResolveAsync(Uri url, CancellationToken token)
     {

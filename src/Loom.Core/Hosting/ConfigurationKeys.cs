@@ -16,7 +16,9 @@ internal sealed class ConfigurationKeys<T>(string what)
 
     public IEnumerable<string> Names => setters.Keys;
 
-    /// <summary>Adds a key that has a single value.</summary>
+    /// <summary>
+    /// Declares a setting that a section of configuration may have, and whose value is a single text.
+    /// </summary>
     /// <param name="name">The key.</param>
     /// <param name="read">Parses the key's text, or throws a <see cref="ConfigurationException"/>.</param>
     /// <param name="set">Stores the value in the target.</param>
@@ -26,7 +28,9 @@ internal sealed class ConfigurationKeys<T>(string what)
         Action<T, TValue> set
     ) => Add(name, (section, _) => read(section), set);
 
-    /// <summary>Adds a key that may have a section of its own.</summary>
+    /// <summary>
+    /// Declares a setting that a section of configuration may have, and that may be a section itself.
+    /// </summary>
     /// <param name="name">The key.</param>
     /// <param name="read">Parses what is below the key, and adds its errors to the list.</param>
     /// <param name="set">Stores the value in the target.</param>

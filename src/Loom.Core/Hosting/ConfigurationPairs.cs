@@ -33,7 +33,10 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
         return exception;
     }
 
-    /// <summary>Applies one change. A put that is no text changes nothing.</summary>
+    /// <summary>
+    /// Applies the put or the delete of one key to the configuration. A put whose key or value is not valid text
+    /// changes nothing.
+    /// </summary>
     /// <returns>The error of such a put, or null.</returns>
     public LoomException? Take(WatchEvent change)
     {

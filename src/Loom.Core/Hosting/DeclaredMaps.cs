@@ -15,8 +15,8 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
     : BackgroundService
 {
     /// <summary>
-    /// The time to live of the lease. It outlasts a short outage, because once the lease has ended, other processes may
-    /// drop an index that only this process has.
+    /// The time to live of the lease that tells other processes that this one is running and needs its indexes. It
+    /// outlasts a short outage, because once the lease has ended, they may drop an index that only this process has.
     /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(30);
 

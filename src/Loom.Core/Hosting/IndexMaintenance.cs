@@ -16,14 +16,17 @@ namespace Loom.Store.Hosting;
 /// </remarks>
 internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, RenewedLease lease, ILogger? log)
 {
-    /// <summary>The map is checked at least this often, also if no watch has reported a change.</summary>
+    /// <summary>
+    /// The maximum time between two checks of whether a map's indexes need work, even if no watch has reported a
+    /// change.
+    /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// The minimum time between two checks. It lets the writes of old servers add up, so that one request indexes many
-    /// records.
+    /// The minimum time between two checks of whether a map's indexes need work. It lets the writes of old servers that
+    /// lack an index add up, so that one request indexes many records.
     /// </summary>
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(20);
 
@@ -88,8 +91,8 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
     }
 
     /// <summary>
-    /// Checks the map after each change of its index states, processes or pending marks. It ends only with an
-    /// exception.
+    /// Checks whether the map's indexes need work whenever the state of an index changes, a process that declares the
+    /// map comes or goes, or a record is written without its entries. It ends only with an exception.
     /// </summary>
     private async Task FollowAsync(CancellationToken ending)
     {

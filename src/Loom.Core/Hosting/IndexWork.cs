@@ -90,7 +90,8 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
     }
 
     /// <summary>
-    /// Stores a problem where queries and <c>loom doctor</c> find it, and logs it once. Pass null to clear it.
+    /// Stores why an index cannot be built or checked, where queries and <c>loom doctor</c> find it, and logs that
+    /// once. Pass null to clear it.
     /// </summary>
     private async Task ReportAsync(LoomException? problem, StoredIndex stored, CancellationToken ct)
     {

@@ -33,7 +33,9 @@ internal sealed class LeaderLoop(
     /// </summary>
     public bool ThrowsLastingErrors { get; init; }
 
-    /// <summary>Runs one term after the other, until the token is cancelled.</summary>
+    /// <summary>
+    /// Stands for election and runs the work as the leader, again and again, until the token is cancelled.
+    /// </summary>
     public async Task RunAsync(CancellationToken stoppingToken)
     {
         TimeSpan pause = options.RestartDelay;
@@ -55,7 +57,7 @@ internal sealed class LeaderLoop(
     private TimeSpan Longer(TimeSpan pause) =>
         pause * 2 < options.MaxRestartDelay ? pause * 2 : options.MaxRestartDelay;
 
-    /// <summary>Waits to be elected, and runs one term.</summary>
+    /// <summary>Waits to be elected, and then runs the work once, for as long as this process is the leader.</summary>
     /// <returns>Whether the backoff starts over: the term has ended without an error, or has lasted longer than the
     /// maximum restart delay.</returns>
     private async Task<bool> CampaignAsync(CancellationToken stopping)
@@ -144,7 +146,7 @@ internal sealed class LeaderLoop(
         return Environment.TickCount64 - began > options.MaxRestartDelay.TotalMilliseconds;
     }
 
-    /// <summary>Runs the work, and returns the exception that it threw, or null.</summary>
+    /// <summary>Runs the work that only the leader may do, and returns the exception that it threw, or null.</summary>
     private async Task<Exception?> WorkAsync(LockHandle lead, CancellationToken ending)
     {
         try
@@ -175,8 +177,8 @@ internal sealed class LeaderLoop(
                 };
 
     /// <summary>
-    /// Waits for the work to end, and logs a warning every 10 seconds while it outlives its term. Such work holds up
-    /// only this process, because the fence refuses its writes.
+    /// Waits for the leader's work to end, and logs a warning every 10 seconds while it goes on after the leadership
+    /// has ended. Such work holds up only this process, because the fence refuses its writes.
     /// </summary>
     private async Task ComplainAsync(Task running, CancellationToken ending)
     {
@@ -199,8 +201,9 @@ internal sealed class LeaderLoop(
     }
 
     /// <summary>
-    /// Reads the election's queue, and returns a task that ends the term as soon as a candidate from the preferred
-    /// datacenter is in it. If one is there already, the term has ended when this method returns. Never throws.
+    /// Reads the election's candidates, and returns a task that cancels <paramref name="ending"/>, so that this leader
+    /// resigns, as soon as one is from the preferred datacenter. If there is one already, <paramref name="ending"/> is
+    /// cancelled when this method returns. Never throws.
     /// </summary>
     private async ValueTask<Task> BeginGivingWayAsync(string datacenter, CancellationTokenSource ending)
     {

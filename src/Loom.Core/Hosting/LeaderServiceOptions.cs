@@ -23,8 +23,8 @@ public class LeaderServiceOptions
     public TimeSpan RestartDelay { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The maximum to which <see cref="RestartDelay"/> doubles. After a term that has lasted longer than this, the
-    /// delay starts over. The default is 1 min.
+    /// The maximum to which <see cref="RestartDelay"/> doubles. After this process has been the leader for longer than
+    /// this, the delay starts over. The default is 1 min.
     /// </summary>
     public TimeSpan MaxRestartDelay { get; set; } = TimeSpan.FromMinutes(1);
 

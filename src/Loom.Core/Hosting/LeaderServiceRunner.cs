@@ -7,7 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Runs a leader service in a host, and makes a new one for each term. It never ends before the host does.
+/// Runs an <c>ILeaderService</c> in a host, and makes a new instance of it each time that this process is elected. It
+/// never ends before the host does.
 /// </summary>
 internal sealed class LeaderServiceRunner<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T

@@ -24,7 +24,9 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     // The history in which all keys were last read.
     private volatile StoreHistory? history;
 
-    /// <summary>Loads the keys from a store that has just been opened, and starts to follow them.</summary>
+    /// <summary>
+    /// Loads the configuration's keys from a store that has just been opened, and starts to watch them for changes.
+    /// </summary>
     /// <exception cref="LoomException">The store cannot be read. The provider then waits for the next call.</exception>
     public async ValueTask AttachAsync(ILoomStore opened)
     {

@@ -25,6 +25,8 @@ internal static class StoreServices
         services.AddKeyedSingleton<StoreName>(KeyOf(name));
     }
 
-    /// <summary>Marks a name as taken.</summary>
+    /// <summary>
+    /// A marker service, which shows that the host already has a store with the name under which it is registered.
+    /// </summary>
     private sealed class StoreName;
 }

@@ -16,14 +16,18 @@ namespace Loom.Store.Locks;
 /// </remarks>
 internal sealed class Campaign
 {
-    /// <summary>The maximum number of claims that one call makes, if each is lost while it waits.</summary>
+    /// <summary>
+    /// How often one call enters a lock's queue at most, if it loses its place each time while it waits.
+    /// </summary>
     private const int MaxClaims = 3;
 
     private readonly ILoomStore store;
     private readonly LoomLockOptions options;
     private readonly ILogger log;
 
-    /// <summary>Checks the name and the options, and writes nothing yet.</summary>
+    /// <summary>
+    /// Prepares to acquire a lock or to win an election. It checks the name and the options, and writes nothing yet.
+    /// </summary>
     /// <param name="store">The store.</param>
     /// <param name="name">The name of the lock or the election.</param>
     /// <param name="options">The options, which are copied, or null for the defaults.</param>

@@ -18,8 +18,8 @@ internal sealed class Fence(FencingToken token)
     public FencingToken Token => token;
 
     /// <summary>
-    /// The condition that the claim still exists. A create revision belongs to one life of one key, so an equal one
-    /// proves that it is the same claim, without a gap in between.
+    /// The condition that the key of the lock's holder still exists. A create revision belongs to one life of one key,
+    /// so an equal one proves that it is the same holder, without a gap in between.
     /// </summary>
     public Compare Stands { get; } = CreateRevision(token.Key) == token.Revision;
 
@@ -31,7 +31,9 @@ internal sealed class Fence(FencingToken token)
                 : operation is not (RangeOperation or ConflictOperation)
         );
 
-    /// <summary>Returns the transaction with the fence added.</summary>
+    /// <summary>
+    /// Returns the transaction with conditions added, so that it writes only while the lock is still held.
+    /// </summary>
     public Transaction Around(Transaction transaction) =>
         new(
             [Stands, .. transaction.Compares],

@@ -3,8 +3,8 @@ using System.Text;
 namespace Loom.Store.Locks;
 
 /// <summary>
-/// Creates the errors about claims and fences. Each message gives the code, the cause, the outcome and the fix, in that
-/// order.
+/// Creates the errors about locks and fenced writes. Each message gives the code, the cause, the outcome and the fix,
+/// in that order.
 /// </summary>
 internal static class FenceErrors
 {

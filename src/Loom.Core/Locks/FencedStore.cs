@@ -46,8 +46,8 @@ public sealed class FencedStore : ILoomKeys
     ILoomStore ILoomKeys.Unfenced => store;
 
     /// <summary>
-    /// The prefix of the lock's claims, under which a put is refused because it would block the lock. It is empty if it
-    /// is not known, or the fence belongs to no lock.
+    /// The prefix of the keys of the lock's holder and waiters. A put under it is refused, because it would block the
+    /// lock. It is empty if it is not known, or the fence belongs to no lock.
     /// </summary>
     internal ReadOnlyMemory<byte> Queue { get; init; }
 
@@ -161,9 +161,9 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// Finds out whether the fence or the caller's own condition has failed, after a retry has lost the results of the
-    /// failure branch (rule P2). It reads the claim: one that exists now existed then, because a create revision never
-    /// comes back.
+    /// Finds out whether a fenced transaction has failed because the lock was lost or because of the caller's own
+    /// condition, after a retry has lost the results of the failure branch (rule P2). It reads the holder's key: one
+    /// that exists now existed then, because a create revision never comes back.
     /// </summary>
     private async ValueTask<TransactionResult> SettleAsync(
         Transaction transaction,
@@ -194,8 +194,8 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// Sends a transaction in the history in which the claim was made. A restore may carry the claim's key into another
-    /// history, where it still exists but means nothing (rule H3).
+    /// Sends a fenced transaction, so that the store refuses it if the cluster was restored since the lock was taken. A
+    /// restore may keep the holder's key, which then still exists but means nothing (rule H3).
     /// </summary>
     private async ValueTask<TransactionResult> SendAsync(
         Transaction fenced,
@@ -220,8 +220,9 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// Throws unless the token's epoch is that of the store, and returns the store's history. A read barrier comes
-    /// first, because a member without data does not know its epoch yet.
+    /// Throws if the epoch of the fencing token, which counts the restores of the cluster, is not that of the store.
+    /// Otherwise it returns the store's history of revisions. A read barrier comes first, because a member without data
+    /// does not know its epoch yet.
     /// </summary>
     private async ValueTask<StoreHistory> RequireEpochAsync(CancellationToken cancellationToken)
     {

@@ -6,7 +6,9 @@ namespace Loom.Store.Locks;
 /// </summary>
 internal interface IBrakedClock
 {
-    /// <summary>Stops the clock until the returned brake is moved or disposed of.</summary>
+    /// <summary>
+    /// Keeps a test's clock from advancing until the returned brake is moved to a later time or disposed of.
+    /// </summary>
     IClockBrake Brake();
 
     /// <summary>
@@ -19,7 +21,8 @@ internal interface IBrakedClock
 internal interface IBackgroundWork
 {
     /// <summary>
-    /// Returns the time before which the work has nothing to do. A time in the past means that it is busy, or may be.
+    /// Returns the time before which this background work has nothing to do, so that a test's clock may advance to it.
+    /// A time in the past means that it is busy, or may be.
     /// </summary>
     /// <param name="withHandlers">Whether the application's handlers count too, and not only Loom's own work.</param>
     ValueTask<DateTimeOffset> IdleUntilAsync(bool withHandlers);

@@ -20,7 +20,8 @@ internal sealed record LockEntry(
 )
 {
     /// <summary>
-    /// Returns whether both are the same claim. Key and value are compared by the content of their bytes.
+    /// Returns whether both are the same place in the queue of a lock. Key and value are compared by the content of
+    /// their bytes.
     /// </summary>
     public bool Equals(LockEntry? other) =>
         other is not null

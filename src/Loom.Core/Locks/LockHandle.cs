@@ -79,7 +79,9 @@ public sealed class LockHandle : IAsyncDisposable
     /// </summary>
     public bool IsHeld => lease.Lives;
 
-    /// <summary>The revision at which the claim was seen to be the first in the queue.</summary>
+    /// <summary>
+    /// The revision at which this holder saw that it had the lock, because its key was the first in the lock's queue.
+    /// </summary>
     internal Revision WonAt { get; }
 
     /// <summary>The lease of the lock, which tells how old its last confirmed renewal is.</summary>
@@ -117,9 +119,9 @@ public sealed class LockHandle : IAsyncDisposable
     }
 
     /// <summary>
-    /// Watches the claim's key, and reports the lock as lost when that key is deleted. The renewals alone would not be
-    /// enough: a client may delete the key while its lease lives, and this member may learn of the lease's end before
-    /// the next renewal.
+    /// Watches the holder's key, and reports the lock as lost when that key is deleted. The renewals of its lease alone
+    /// would not be enough: a client may delete the key while its lease lives, and this member may learn of the lease's
+    /// end before the next renewal.
     /// </summary>
     private async Task WatchAsync(Revision since, CancellationToken stopped)
     {

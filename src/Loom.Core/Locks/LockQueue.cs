@@ -37,13 +37,18 @@ internal sealed class LockQueue
         prefix = [.. name.Span, (byte)'/'];
     }
 
-    /// <summary>A callback for each time that a claim finds another one before it.</summary>
+    /// <summary>
+    /// A callback for each time that a caller finds another one before it in the lock's queue, and must wait.
+    /// </summary>
     public Action? Waiting { get; init; }
 
-    /// <summary>Returns the key of the claim that this lease makes.</summary>
+    /// <summary>Returns the key under which the owner of this lease waits for the lock, or holds it.</summary>
     public ReadOnlyMemory<byte> KeyOf(long lease) => (byte[])[.. prefix.AsSpan(..^1), .. SuffixOf(lease).Span];
 
-    /// <summary>Returns what follows the name in the key of a claim, from its <c>/</c> on.</summary>
+    /// <summary>
+    /// Returns the end of the key under which the owner of this lease waits for a lock: a <c>/</c> and the lease in
+    /// hexadecimal. The lock's name comes before it.
+    /// </summary>
     public static ReadOnlyMemory<byte> SuffixOf(long lease)
     {
         // Go prints a negative int64 as a minus and the digits of its absolute value.
@@ -55,8 +60,9 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Puts a claim at the end of the queue, or returns the one that this lease has there already, whatever its value
-    /// is. The call is idempotent, so retry it after an unknown outcome.
+    /// Puts a claim for the lock, which is a key with this lease, at the end of the lock's queue. If the lease has a
+    /// claim there already, it returns that one, whatever its value is. The call is idempotent, so retry it after an
+    /// unknown outcome.
     /// </summary>
     /// <exception cref="LoomException">LeaseNotFound, and the errors of any write.</exception>
     public async ValueTask<LockEntry> EnterAsync(
@@ -96,15 +102,19 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Waits until the claim comes first, and returns the revision at which that was seen. Only the deletion of the
-    /// claim right before it wakes a waiter up. So no waiter starves, and there is no thundering herd.
+    /// Waits until a claim comes first in the lock's queue, and so holds the lock. Returns the revision at which that
+    /// was seen. Only the deletion of the claim right before it wakes a waiter up. So no waiter starves, and there is
+    /// no thundering herd.
     /// </summary>
     /// <exception cref="LoomException">LockWaitAborted: the claim's own key has gone, because its lease ended or a
     /// client deleted it. Or the member that waits has stopped or failed.</exception>
     public async ValueTask<Revision> WaitAsync(LockEntry claim, CancellationToken cancellationToken = default) =>
         await TryWaitAsync(claim, cancellationToken, cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Replaces the value of a claim's key and keeps its lease, if the claim still exists.</summary>
+    /// <summary>
+    /// Replaces the value of a holder's or a waiter's key in the lock's queue, and keeps its lease, if that key still
+    /// exists.
+    /// </summary>
     /// <returns>Whether the claim still existed, and the revision of the store.</returns>
     public async ValueTask<(bool Holds, Revision Revision)> SetValueAsync(
         LockEntry claim,
@@ -121,7 +131,10 @@ internal sealed class LockQueue
             .ConfigureAwait(false);
     }
 
-    /// <summary>Deletes a claim from the queue, if it is still there. Its lease stays.</summary>
+    /// <summary>
+    /// Deletes a claim from the lock's queue, if it is still there, which releases the lock or gives up the wait. Its
+    /// lease stays.
+    /// </summary>
     /// <returns>Whether the claim still existed, and the revision of the store.</returns>
     public async ValueTask<(bool Held, Revision Revision)> LeaveAsync(
         LockEntry claim,
@@ -134,7 +147,8 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Reads the claim that comes first, or returns null if the queue is empty. The read is linearizable by default.
+    /// Reads the holder of the lock, which is the first key in its queue, or returns null if the queue is empty. The
+    /// read is linearizable by default.
     /// </summary>
     public async ValueTask<ElectionLeader?> FirstAsync(
         ReadConsistency? consistency = null,
@@ -148,8 +162,8 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Returns the first key of the queue on this replica if that key is no claim, and so blocks the lock. It returns
-    /// null if the key is a claim, or if the replica cannot tell.
+    /// Returns the first key in the lock's queue on this replica if it is not the key of a holder or a waiter, and so
+    /// blocks the lock. Otherwise, or if the replica cannot tell, it returns null.
     /// </summary>
     public async ValueTask<KeyValue?> ObstacleAsync()
     {
@@ -169,10 +183,10 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Streams the claim that comes first. It is returned at once if there is one, and then each time that another
-    /// claim comes first or the first one's value is put again. While the watch on a claim lasts, none of its values is
-    /// left out, however quickly they follow each other. If history was compacted meanwhile, the stream goes on with
-    /// the present state.
+    /// Streams the holder of the lock, which is the first key in its queue. It is returned at once if there is one, and
+    /// then each time that the holder changes or its value is put again. While the watch on a holder lasts, none of its
+    /// values is left out, however quickly they follow each other. If history was compacted meanwhile, the stream goes
+    /// on with the present state.
     /// </summary>
     /// <exception cref="LoomException">The member has stopped or failed.</exception>
     public async IAsyncEnumerable<ElectionLeader> ObserveAsync(
@@ -224,8 +238,8 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Waits like <see cref="WaitAsync"/>. The token <paramref name="timeout"/> ends only the wait for other claims, so
-    /// a claim that is first already succeeds even if that token is cancelled.
+    /// Waits until a claim holds the lock, like <see cref="WaitAsync"/>. The token <paramref name="timeout"/> ends only
+    /// the wait for other holders, so a claim that is first already succeeds even if that token is cancelled.
     /// </summary>
     internal async ValueTask<Revision> TryWaitAsync(
         LockEntry claim,
@@ -265,8 +279,8 @@ internal sealed class LockQueue
         };
 
     /// <summary>
-    /// Reads the key right before a claim, which is empty if the claim comes first, and returns it with the revision of
-    /// the read. It throws if the claim itself is gone.
+    /// Reads the key right before a claim in the lock's queue, and returns it with the revision of the read. That key
+    /// is empty if the claim holds the lock. It throws if the claim itself is gone.
     /// </summary>
     private async ValueTask<(ReadOnlyMemory<byte> Before, Revision At)> LookAsync(
         LockEntry claim,
@@ -303,7 +317,10 @@ internal sealed class LockQueue
         return (others is [KeyValue other] ? other.Key : default, result.Revision);
     }
 
-    /// <summary>Waits until a claim or the one before it is deleted.</summary>
+    /// <summary>
+    /// Waits until a waiter's <paramref name="own"/> key in the lock's queue, or the key <paramref name="before"/> it,
+    /// is deleted after the revision <paramref name="at"/>.
+    /// </summary>
     /// <returns>Null if one of them was deleted, or else the error for which a watch cannot tell.</returns>
     private async ValueTask<LoomException?> ChangeAsync(
         ReadOnlyMemory<byte> own,
@@ -366,8 +383,8 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Moves a watch to its next batch. Errors other than those that it returns are thrown, because a member that has
-    /// stopped serves no other watch either.
+    /// Moves a watch to its next batch, and returns the error if the watch has missed events. Any other error is
+    /// thrown, because a member that has stopped serves no other watch either.
     /// </summary>
     /// <returns>Null if the watch has a batch. Otherwise the error with which the watch has lost its history, after
     /// which the caller starts again from the present state.</returns>

@@ -30,7 +30,7 @@ public sealed class LoomLockOptions
     /// </summary>
     internal int RenewalsPerLife { get; set; } = RenewedLease.DefaultRenewalsPerLife;
 
-    /// <summary>A callback for each time that a claim starts to wait for another one.</summary>
+    /// <summary>A callback for each time that a caller starts to wait for another one in the lock's queue.</summary>
     internal Action? Waiting { get; set; }
 
     /// <summary>

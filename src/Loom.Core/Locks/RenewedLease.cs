@@ -56,8 +56,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     public long Id { get; }
 
     /// <summary>
-    /// The history in which the lease was granted. A restore may bring the lease back, but its holder must then start
-    /// again (rule H3).
+    /// The store's history of revisions in which the lease was granted. A restore ends that history. It may bring the
+    /// lease back, but its holder must then start again (rule H3).
     /// </summary>
     public StoreHistory History { get; private set; } = StoreHistory.Endless;
 
@@ -76,7 +76,10 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>The share of its time to live that has passed since <see cref="TrustedFrom"/>.</summary>
+    /// <summary>
+    /// The share of the lease's time to live that has passed since its last confirmed renewal was sent
+    /// (<see cref="TrustedFrom"/>).
+    /// </summary>
     public double Used
     {
         get

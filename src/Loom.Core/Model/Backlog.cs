@@ -27,21 +27,24 @@ internal static class Backlog
     public static bool HasKey(ReadOnlySpan<byte> key) => key.StartsWith(PrefixBytes);
 
     /// <summary>
-    /// Returns a condition that holds while the key is absent, and that marks its transaction as new work. It is
-    /// written as "version less than 1", which tells it from the usual check that a key is missing.
+    /// Returns a condition that holds while the key is absent, and that marks its transaction as new work, such as an
+    /// enqueue, which a nearly full store refuses first. It is written as "version less than 1", which tells it from
+    /// the usual check that a key is missing.
     /// </summary>
     public static Compare IsNewWork(byte[] key) =>
         new(KeyRange.Single(key), CompareTarget.Version, CompareOperator.Less, 1);
 
     /// <summary>
-    /// Returns a condition that holds while the key is absent, and that marks its transaction as the growth of work
-    /// that has started. It is written as "last changed before revision 1", and must come before the fence.
+    /// Returns a condition that holds while the key is absent, and that marks its transaction as adding to work that
+    /// has started, such as a further step of a job. Such a write must leave a tenth of the quota free. The condition
+    /// is written as "last changed before revision 1", and must come before the fence.
     /// </summary>
     public static Compare IsGrowth(ReadOnlyMemory<byte> key) =>
         new(KeyRange.Single(key), CompareTarget.Mod, CompareOperator.Less, 1);
 
     /// <summary>
-    /// Returns whether an error is the refusal of <see cref="NoRoom"/>, also if it has come through a client.
+    /// Returns whether an error says that a write was refused to keep part of the quota free for running jobs
+    /// (<see cref="NoRoom"/>), also if it has come through a client.
     /// </summary>
     public static bool IsNoRoom(LoomException refusal) =>
         refusal.Code == LoomErrorCode.NoSpace && refusal.Message.Contains(Limits, StringComparison.Ordinal);
@@ -53,7 +56,9 @@ internal static class Backlog
     public static long ReserveFor(Transaction transaction, long quota) =>
         Math.Max(0, quota / 10) * TenthsToLeave(transaction);
 
-    /// <summary>Creates the error for a write that would use the reserve.</summary>
+    /// <summary>
+    /// Creates the error for a write that would use the part of the storage quota that is reserved for running jobs.
+    /// </summary>
     public static LoomException NoRoom(long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,

@@ -38,10 +38,10 @@ public sealed record Compare
     /// <summary>How the property is compared with the operand.</summary>
     public CompareOperator Operator { get; init; }
 
-    /// <summary>The operand for a version, a revision or a lease.</summary>
+    /// <summary>The number with which the condition compares a key's version, revision or lease.</summary>
     public long Number { get; init; }
 
-    /// <summary>The operand for a value.</summary>
+    /// <summary>The bytes with which the condition compares a key's value.</summary>
     public ReadOnlyMemory<byte> Value { get; init; }
 
     /// <summary>

@@ -28,10 +28,10 @@ internal readonly struct IndexList
         ValueCount = valueCount;
     }
 
-    /// <summary>How many indexes the list names.</summary>
+    /// <summary>The number of indexes for which this list has a record's values.</summary>
     public int Count { get; }
 
-    /// <summary>How many values it has in all indexes together.</summary>
+    /// <summary>The number of values that the record has in all its indexes together.</summary>
     public int ValueCount { get; }
 
     /// <summary>
@@ -64,7 +64,7 @@ internal readonly struct IndexList
         return list.NamesOneTwice() ? null : list;
     }
 
-    /// <summary>Returns the size in bytes of a list with these values.</summary>
+    /// <summary>Returns how many bytes a record's indexed values take in their stored form.</summary>
     public static long BytesOf(ReadOnlySpan<IndexValues> list)
     {
         long total = 0;
@@ -76,7 +76,9 @@ internal readonly struct IndexList
         return total;
     }
 
-    /// <summary>Returns <paramref name="prefix"/>, followed by a list with these values.</summary>
+    /// <summary>
+    /// Returns <paramref name="prefix"/>, followed by a record's indexed values in their stored form.
+    /// </summary>
     public static byte[] Write(ReadOnlySpan<byte> prefix, ReadOnlySpan<IndexValues> list)
     {
         byte[] written = new byte[prefix.Length + BytesOf(list)];
@@ -96,7 +98,7 @@ internal readonly struct IndexList
         return written;
     }
 
-    /// <summary>Finds the values in one index, without copying them.</summary>
+    /// <summary>Finds the values that the record has in one index, without copying them.</summary>
     /// <param name="index">The id of an index in UTF-8.</param>
     /// <param name="values">Its values as <see cref="PackedParts"/>. They are empty if the list does not name the
     /// index.</param>
@@ -104,7 +106,9 @@ internal readonly struct IndexList
     public bool TryFind(ReadOnlySpan<byte> index, out ReadOnlyMemory<byte> values) =>
         TryFind(new PackedParts(bytes), index, out values);
 
-    /// <summary>Returns the values in one index, or null if the list does not name that index.</summary>
+    /// <summary>
+    /// Returns the values that the record has in one index, or null if this list does not name that index.
+    /// </summary>
     public IndexValues? Find(string index) =>
         TryFind(Encoding.UTF8.GetBytes(index), out ReadOnlyMemory<byte> values)
             ? new(index, new PackedParts(values).ToList())

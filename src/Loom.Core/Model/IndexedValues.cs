@@ -8,25 +8,27 @@ namespace Loom.Store.Model;
 internal enum IndexedWrite : byte
 {
     /// <summary>
-    /// The write must have values for every index, or it is refused. A put without any values counts as this kind.
+    /// The put of a record must bring its values for every index of the map, or it is refused. A put without any
+    /// indexed values counts as this kind.
     /// </summary>
     Complete = 0,
 
     /// <summary>
     /// The writer is a version of the application that has declared the map in its host. It may be older or newer than
-    /// other versions, so the record becomes pending in each index that the writer lacks. Only an enforced index
-    /// refuses the write.
+    /// other versions, so in each index that the writer lacks, the record is marked to be indexed later. Only an
+    /// enforced index refuses the write.
     /// </summary>
     Declared = 1,
 
     /// <summary>
-    /// The writer is an operator, who cannot run a selector. The record becomes pending in every index.
+    /// The writer is an operator, who cannot compute the record's indexed values. In every index, the record is marked
+    /// to be indexed later.
     /// </summary>
     Correction = 2,
 
     /// <summary>
-    /// The record stays as it is, and only gets these entries. Uniqueness is not checked, because the record has these
-    /// values already, and a query must find it.
+    /// The put leaves the record as it is, and only writes its index entries. Uniqueness is not checked, because the
+    /// record has these values already, and a query must find it.
     /// </summary>
     Reindex = 3,
 }
@@ -44,15 +46,18 @@ internal readonly record struct IndexedValues(IndexedWrite Kind, IndexList Index
 {
     private const int HeaderBytes = 1 + sizeof(long);
 
-    /// <summary>The meaning of a put that carries no indexed values.</summary>
+    /// <summary>What a put without any indexed values stands for: a complete write that names no index.</summary>
     public static IndexedValues None => new(IndexedWrite.Complete, default, 0);
 
-    /// <summary>The bytes that an operator's put carries.</summary>
+    /// <summary>
+    /// The encoded indexed values for an operator's put. They name no index, and ask the store to mark the record to be
+    /// indexed later.
+    /// </summary>
     public static ReadOnlyMemory<byte> Correction { get; } = Write(IndexedWrite.Correction, []);
 
     /// <summary>
-    /// Parses the bytes that a put carries. It returns null if they are malformed, and <see cref="None"/> if they are
-    /// empty.
+    /// Parses the indexed values that a put carries for its record. It returns null if the bytes are malformed, and
+    /// <see cref="None"/> if they are empty.
     /// </summary>
     public static IndexedValues? Read(ReadOnlyMemory<byte> bytes)
     {
@@ -72,7 +77,9 @@ internal readonly record struct IndexedValues(IndexedWrite Kind, IndexList Index
             : null;
     }
 
-    /// <summary>Returns the bytes that a put carries.</summary>
+    /// <summary>
+    /// Encodes a record's indexed values as the bytes that its put carries in <see cref="PutOperation.IndexedValues"/>.
+    /// </summary>
     public static byte[] Write(IndexedWrite kind, ReadOnlySpan<IndexValues> indexes, long pendingSeen = 0)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];

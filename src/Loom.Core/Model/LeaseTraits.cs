@@ -16,8 +16,9 @@ internal enum LeaseTraits
     EndsWithKeys = 1,
 
     /// <summary>
-    /// A lock, an election or a job worker needs the lease. It takes a place in the reserve, which other leases cannot
-    /// fill. If the reserve is full, it takes an ordinary place and loses this trait.
+    /// A lock, an election or a job worker needs the lease. It takes one of the reserved places in the cluster's limit
+    /// on leases, which other leases cannot fill. If those are all taken, it takes an ordinary place and loses this
+    /// trait.
     /// </summary>
     Reserved = 2,
 

@@ -191,7 +191,8 @@ public enum LoomErrorCode
     WatchLost = 1041,
 
     /// <summary>
-    /// The client's servers are in a cluster that does not continue the client's. Nothing was sent to it.
+    /// The client's servers are now in another cluster, which was not restored from the one that the client has used.
+    /// Nothing was sent to it.
     /// </summary>
     ClusterMismatch = 1042,
 
@@ -217,7 +218,8 @@ public enum LoomErrorCode
     UnreadableRecord = 1092,
 
     /// <summary>
-    /// This process lacks a stored index, a record's version, or a member that it cannot keep. Nothing was applied.
+    /// The store has something that this process's map lacks: an index, the version of a record, or a member that an
+    /// update cannot keep. Nothing was applied.
     /// </summary>
     OutdatedMap = 1093,
 
@@ -243,7 +245,8 @@ public enum LoomErrorCode
     RecordExists = 1098,
 
     /// <summary>
-    /// A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.
+    /// The command <c>loom import</c>, which copies data into a cluster, has sent a part that does not fit what the
+    /// cluster holds. Nothing of that part was applied.
     /// </summary>
     ImportRefused = 1100,
 

@@ -37,15 +37,18 @@ public sealed class LoomIdentity
     internal string? User { get; }
 
     /// <summary>
-    /// The user and the auth revision at which the password was right, if the embedding process has checked a signed
-    /// token that says so. Otherwise it is null.
+    /// The user, and the revision of the users and roles at which that user's password was right, if the process that
+    /// embeds the store has checked a signed login token that says so. Otherwise it is null.
     /// </summary>
     internal KnownToken? Statement { get; private init; }
 
     /// <summary>The token that the caller has presented, or null.</summary>
     internal string? Token { get; }
 
-    /// <summary>The log index that the token names, or 0 if there is no token or it is malformed.</summary>
+    /// <summary>
+    /// The index of the log entry that issued the caller's login token, as the token states it. It is 0 if there is no
+    /// token or it is malformed.
+    /// </summary>
     internal long TokenIndex { get; }
 
     /// <summary>The digest of the token, which is all that members know of its secret.</summary>

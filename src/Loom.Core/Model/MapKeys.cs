@@ -5,7 +5,9 @@ namespace Loom.Store.Model;
 /// <summary>The role that a key has in the map to which it belongs.</summary>
 internal enum MapPart
 {
-    /// <summary>The store gives the key no meaning.</summary>
+    /// <summary>
+    /// The key is not a record, an index entry or the state of an index, so the store gives it no meaning.
+    /// </summary>
     None,
 
     /// <summary>The key holds a record.</summary>
@@ -54,8 +56,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     private static ReadOnlySpan<byte> ListsMark => "/i/.entries/"u8;
 
     /// <summary>
-    /// The two bytes that end the id in the key of an entry list. The byte FF occurs in no text, and the zero before it
-    /// keeps the lists in the order of their records.
+    /// The two bytes that end the record's id in the key that lists a record's index entries. The byte FF occurs in no
+    /// text, and the zero before it keeps those keys in the order of their records.
     /// </summary>
     private static ReadOnlySpan<byte> EndOfId => [0, 0xFF];
 
@@ -197,7 +199,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     public byte[] EntryPrefix(string index) => Join(DerivedMark, Utf8(index + "/"));
 
     /// <summary>
-    /// Returns the key of an entry, for a caller that has cached the <see cref="EntryPrefix"/> of its index.
+    /// Returns the key of the index entry for an indexed value and a record's id, for a caller that has cached the
+    /// <see cref="EntryPrefix"/> of that index.
     /// </summary>
     public static byte[] EntryAfter(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
         Concat(prefix, value, [0], id);
@@ -263,8 +266,9 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     }
 
     /// <summary>
-    /// Does the test of <see cref="MayDerive"/> for each map in which <paramref name="key"/> could lie. Such a map's
-    /// name is the key up to one of its slashes.
+    /// Returns whether a write to <paramref name="written"/> may change index keys in <paramref name="read"/>
+    /// (<see cref="MayDerive"/>), in any map in which <paramref name="key"/> could lie. Such a map's name is the key up
+    /// to one of its slashes.
     /// </summary>
     private static bool MayDeriveNear(ReadOnlyMemory<byte> key, KeyRange written, KeyRange read)
     {

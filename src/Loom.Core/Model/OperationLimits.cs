@@ -12,7 +12,10 @@ internal static class OperationLimits
     /// </summary>
     public const int MaxOperations = 50_000;
 
-    /// <summary>The largest value of --max-txn-ops.</summary>
+    /// <summary>
+    /// The largest value that an operator may give to <c>--max-txn-ops</c>, which limits the operations in a
+    /// transaction of etcd's API.
+    /// </summary>
     public const int MaxEtcdOperations = 10_000;
 
     /// <summary>

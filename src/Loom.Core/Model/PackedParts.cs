@@ -18,7 +18,10 @@ internal struct PackedParts(ReadOnlyMemory<byte> bytes)
     /// </summary>
     public readonly bool IsAtEnd => rest.IsEmpty;
 
-    /// <summary>Returns <paramref name="prefix"/>, followed by the parts.</summary>
+    /// <summary>
+    /// Returns <paramref name="prefix"/>, followed by each of the byte strings in <paramref name="parts"/> with its
+    /// 16-bit length before it.
+    /// </summary>
     public static byte[] Write(ReadOnlySpan<byte> prefix, ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
         int length = prefix.Length;
@@ -38,7 +41,10 @@ internal struct PackedParts(ReadOnlyMemory<byte> bytes)
         return written;
     }
 
-    /// <summary>Writes a part, and moves <paramref name="free"/> behind it.</summary>
+    /// <summary>
+    /// Writes a byte string with its 16-bit length before it, and moves <paramref name="free"/> past what it has
+    /// written.
+    /// </summary>
     public static void Append(ref Span<byte> free, scoped ReadOnlySpan<byte> part)
     {
         AppendLength(ref free, part.Length);

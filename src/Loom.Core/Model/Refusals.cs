@@ -31,7 +31,8 @@ internal static class Refusals
             : "A member of a newer version refused this. Nothing was applied. Give all members the same version.";
 
     /// <summary>
-    /// Returns whether only calls without a write end with this code, so that its message names no outcome.
+    /// Returns whether an error code occurs only in calls that write nothing, so that its message need not say whether
+    /// a write was applied.
     /// </summary>
     private static bool IsOfReads(LoomErrorCode code) =>
         code

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// Stands for the history of revisions that a store follows now, and signals when that history ends. Safe from any
-/// thread.
+/// Stands for one unbroken sequence of a store's revisions, and signals when that sequence ends, as after a restore
+/// from a backup. Safe from any thread.
 /// </summary>
 /// <remarks>
 /// After a restore, or after members have gone back to older disks, the same revision may name other data. So when an
@@ -19,19 +19,27 @@ internal class StoreHistory(int number = 0)
     private readonly CancellationTokenSource ended = new();
     private volatile string? reason;
 
-    /// <summary>A history that never ends, for a store that cannot detect an end.</summary>
+    /// <summary>
+    /// A history of revisions that never ends, for a store that cannot detect a restore of its cluster.
+    /// </summary>
     public static StoreHistory Endless { get; } = new();
 
     public int Number => number;
 
     public CancellationToken Ended => ended.Token;
 
-    /// <summary>Why the history has ended, as a sentence without its period, or null if it has not ended.</summary>
+    /// <summary>
+    /// Why the store's earlier revisions are no longer valid, such as a restore, as a sentence without its period. It
+    /// is null while they are valid.
+    /// </summary>
     public string? Reason => reason;
 
     public bool HasEnded => reason is not null;
 
-    /// <summary>Ends the history. The callbacks of <see cref="Ended"/> run on another thread.</summary>
+    /// <summary>
+    /// Declares that the store's revisions so far are no longer valid, as after a restore. The callbacks of
+    /// <see cref="Ended"/> run on another thread.
+    /// </summary>
     public void End(string why)
     {
         reason = why;
@@ -47,14 +55,19 @@ internal class StoreHistory(int number = 0)
         }
     }
 
-    /// <summary>Creates the error for a call that started in this history, after the history has ended.</summary>
+    /// <summary>
+    /// Creates the error for a call that started before this history of revisions ended, as before a restore of the
+    /// cluster.
+    /// </summary>
     public LoomException Refusal() =>
         new(
             LoomErrorCode.NewEpoch,
             $"{reason}. This call began before, and nothing of it was applied. Earlier writes may be lost: read the keys again."
         );
 
-    /// <summary>Creates the error that ends a watch of this history.</summary>
+    /// <summary>
+    /// Creates the error that ends a watch when the history of revisions that it follows has ended, as after a restore.
+    /// </summary>
     /// <param name="compacted">The compacted revision of the new history, if it is known.</param>
     public WatchCompactedException WatchEnd(long compacted = 0) =>
         new(

@@ -37,8 +37,8 @@ public sealed record Transaction
     public long MaxBytes { get; init; }
 
     /// <summary>
-    /// The history to which the revisions in the conditions belong. A store in any other history refuses the
-    /// transaction with NewEpoch (rule H3).
+    /// The store's history of revisions to which the revisions in the conditions belong. A store that follows another
+    /// one, as after a restore, refuses the transaction with NewEpoch (rule H3).
     /// </summary>
     internal StoreHistory? History { get; init; }
 
@@ -48,8 +48,8 @@ public sealed record Transaction
     internal bool IsGroup { get; init; }
 
     /// <summary>
-    /// The transaction's request to the queue of turns, or null. The queue orders processes that change the same keys,
-    /// and no outcome depends on it (rule X5).
+    /// A request to join, use or leave the cluster's queue of processes that wait to change the same keys, or null.
+    /// That queue only saves conflicts, and no outcome depends on it (rule X5).
     /// </summary>
     internal TurnRequest? Turn { get; init; }
 

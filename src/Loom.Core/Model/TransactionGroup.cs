@@ -15,7 +15,10 @@ internal static class TransactionGroup
 {
     public const int MaxTransactions = 1000;
 
-    /// <summary>Returns the one transaction to send for all of these. None of them may have a failure branch.</summary>
+    /// <summary>
+    /// Packs transactions into one, which the store applies in their order from one log entry. None of them may have a
+    /// failure branch.
+    /// </summary>
     public static Transaction Of(IReadOnlyList<Transaction> transactions) =>
         transactions is [{ } only]
             ? only

@@ -23,8 +23,9 @@ public sealed record TransactionResult : OperationResult
     public bool WasConfirmedByRetry { get; init; }
 
     /// <summary>
-    /// The number that a put with <see cref="PutOperation.Adds"/> has written, or how many transactions of a group were
-    /// applied, or whether a request for a turn has taken a place. Unlike <see cref="Results"/>, it survives a retry.
+    /// A number that, unlike <see cref="Results"/>, survives a retry of the transaction. It is the counter that a put
+    /// with <see cref="PutOperation.Adds"/> has written, or how many transactions of a commit group were applied, or 1
+    /// if a <c>TurnRequest</c> has taken a place among the waiting writers.
     /// </summary>
     internal long Sum { get; init; }
 }

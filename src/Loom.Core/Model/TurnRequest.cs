@@ -14,19 +14,20 @@ namespace Loom.Store.Model;
 internal sealed record TurnRequest(long Ticket, TurnStep Step, IReadOnlyList<KeyRange> Keys)
 {
     /// <summary>
-    /// How long a place lasts without another join. So a process that dies holds the others up no longer than this.
+    /// How long a process keeps its place among those that wait to write the same keys, unless it renews that place. So
+    /// a process that dies holds the others up no longer than this.
     /// </summary>
     public const int LifetimeMilliseconds = 1000;
 
     /// <summary>
-    /// How long a join waits at most. It then returns even if other places are still ahead, so that the next join
-    /// renews the place in time.
+    /// How long a request for a place among the writers of the same keys waits at most. It then returns even if other
+    /// processes are still ahead, so that the next request renews the place in time.
     /// </summary>
     public const int RenewalMilliseconds = 250;
 
     /// <summary>
-    /// The maximum length of a turn. A write that is held back this long still ends within the default timeout of a
-    /// client.
+    /// How long one process may hold the other writers of its keys back at most. A write that is held back this long
+    /// still ends within the default timeout of a client.
     /// </summary>
     public const int MaxTurnMilliseconds = 5000;
 

@@ -1,21 +1,29 @@
 namespace Loom.Store.Model;
 
 /// <summary>
-/// What a transaction does with a place in the queue of turns (rule X5). The values are stored in the log.
+/// What a transaction does with its process's place in the cluster's queue of processes that wait to write the same
+/// keys (rule X5). The values are stored in the log.
 /// </summary>
 internal enum TurnStep
 {
     /// <summary>
-    /// Joins the queue only if another process waits there for one of the keys. Otherwise it costs no log entry.
+    /// Joins the queue of processes that wait to write the keys, but only if another process waits there for one of
+    /// them. Otherwise it costs no log entry.
     /// </summary>
     JoinIfContended = 1,
 
-    /// <summary>Joins the queue, or keeps the place for another second.</summary>
+    /// <summary>
+    /// Joins the queue of processes that wait to write the keys, or keeps this process's place in it for another
+    /// second.
+    /// </summary>
     Join = 2,
 
-    /// <summary>The transaction is what the turn was for. If it succeeds, the turn ends.</summary>
+    /// <summary>
+    /// The transaction is the write for which the process has queued. If it succeeds, the process leaves the queue of
+    /// writers.
+    /// </summary>
     Use = 3,
 
-    /// <summary>Gives the place up.</summary>
+    /// <summary>Leaves the queue of processes that wait to write the keys, without a write.</summary>
     Leave = 4,
 }

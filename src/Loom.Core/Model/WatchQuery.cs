@@ -19,7 +19,8 @@ public sealed record WatchQuery
     public Revision From { get; init; }
 
     /// <summary>
-    /// The history to which <see cref="From"/> belongs. If it is null, that is the store's history at the call.
+    /// The store's history of revisions to which <see cref="From"/> belongs, so that the watch notices a restore since
+    /// then. If it is null, that is the store's history at the call.
     /// </summary>
     internal StoreHistory? History { get; init; }
 

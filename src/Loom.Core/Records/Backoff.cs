@@ -13,10 +13,10 @@ internal sealed class Backoff(TimeSpan timeout)
     private readonly long began = Stopwatch.GetTimestamp();
     private int milliseconds = 1;
 
-    /// <summary>The number of delays so far.</summary>
+    /// <summary>How often this backoff has waited so far.</summary>
     public int Waits { get; private set; }
 
-    /// <summary>Waits for the next delay.</summary>
+    /// <summary>Waits before the next retry, twice as long as the last time, up to a maximum.</summary>
     /// <returns>False, without waiting, if the timeout is over.</returns>
     public async ValueTask<bool> WaitAsync(CancellationToken ct)
     {

@@ -20,7 +20,8 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
     public bool IsEmpty => writes.Count == 0;
 
     /// <summary>
-    /// The exception that the function has thrown, or null. The caller gets it only if the conditions hold.
+    /// The exception that the transaction's function has thrown, or null. The caller gets it only if the data that the
+    /// function has read is still unchanged.
     /// </summary>
     public ExceptionDispatchInfo? Error => error;
 
@@ -30,7 +31,7 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
     /// <summary>The maps whose records the commit writes.</summary>
     public IReadOnlyCollection<MapIndexes> Maps => error is null ? run.Maps : [];
 
-    /// <summary>The first key that was read, as text for an error message.</summary>
+    /// <summary>The first key that the transaction has read, as text for an error message.</summary>
     public string Subject => reads.Set.Conditions is [{ } first, ..] ? KeyText.Of(first.Range.Start) : "";
 
     /// <summary>

@@ -45,7 +45,10 @@ internal sealed class CommitCall : IDisposable
 
     private ILoomStore Store => call.Loop.Store;
 
-    /// <summary>Runs the function once, and commits what it has built.</summary>
+    /// <summary>
+    /// Makes one attempt of the transaction: it runs the caller's function once, and commits the writes that the
+    /// function has made.
+    /// </summary>
     /// <returns>The revision of the commit, or null if the function must run again.</returns>
     public async ValueTask<Revision?> AttemptAsync()
     {
@@ -91,8 +94,9 @@ internal sealed class CommitCall : IDisposable
     }
 
     /// <summary>
-    /// Calls the function inside its run. This is a separate async method, so that the run is current across the
-    /// function's awaits, and is no longer current once this method returns.
+    /// Calls a transaction's function, so that its reads of the store go through <paramref name="builder"/>. This is a
+    /// separate async method, so that this redirection lasts across the function's awaits, and ends when this method
+    /// returns.
     /// </summary>
     private static async ValueTask CallAsync(Delegate function, LoomTransaction builder)
     {
@@ -121,11 +125,14 @@ internal sealed class CommitCall : IDisposable
     }
 
     /// <summary>
-    /// Returns whether the run has seen only committed writes, including all that were acknowledged before the call.
+    /// Returns whether the transaction has read only committed writes, including all that were acknowledged before it
+    /// started.
     /// </summary>
     private bool IsCertain(TransactionReads reads) => isFresh && !reads.FollowsOthers;
 
-    /// <summary>Runs the function, and returns what it has built.</summary>
+    /// <summary>
+    /// Runs the transaction's function once, and returns its reads and writes, ready to be committed.
+    /// </summary>
     /// <returns>The commit, or null if this run is discarded and the next one may start.</returns>
     private async ValueTask<Commit?> TryBuildAsync(TransactionReads reads)
     {
@@ -239,8 +246,8 @@ internal sealed class CommitCall : IDisposable
     }
 
     /// <summary>
-    /// Handles a conflict: throws if the call has used up its timeout and its minimum of retries, and otherwise
-    /// prepares the next run.
+    /// Handles a commit that another writer has made fail. It throws if the transaction has used up its timeout and its
+    /// minimum of retries, and otherwise prepares the next attempt.
     /// </summary>
     private async ValueTask NoteLossAsync(Commit commit)
     {

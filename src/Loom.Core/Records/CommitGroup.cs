@@ -1,7 +1,8 @@
 namespace Loom.Store.Records;
 
 /// <summary>
-/// A group of calls in one process that change the same keys, and therefore commit together (rule X4).
+/// A group of transactions in one process that change the same keys, and therefore commit together in one log entry
+/// (rule X4).
 /// </summary>
 /// <remarks>
 /// <para>If each call on a busy key waited for the round trip of the call before it, the key would take only one write
@@ -13,17 +14,25 @@ namespace Loom.Store.Records;
 /// </remarks>
 internal sealed class CommitGroup(CommitQueue queue)
 {
-    /// <summary>The keys that the queue has assigned to this group.</summary>
+    /// <summary>
+    /// The keys that are reserved for this commit group. Other transactions of the process on these keys wait for it.
+    /// </summary>
     public List<KeyRange> Keys { get; } = [];
 
-    /// <summary>The calls that wait at this group. The list may still hold calls that have stopped waiting.</summary>
+    /// <summary>
+    /// The transactions that wait to commit in this group. The list may still hold some that have stopped waiting.
+    /// </summary>
     public List<QueuedCall> Waiting => field ??= [];
 
-    /// <summary>The position in <see cref="Waiting"/> from which the present round looks for its next call.</summary>
+    /// <summary>
+    /// The position in <see cref="Waiting"/> from which the group looks for the next transaction to add to its current
+    /// commit.
+    /// </summary>
     public int Next { get; set; }
 
     /// <summary>
-    /// Whether the group is at work: it runs its rounds, or a single call holds it and sends its own transaction.
+    /// Whether this commit group is at work: it is collecting and sending transactions, or a single transaction holds
+    /// its keys and commits alone.
     /// </summary>
     public bool HasStarted { get; set; }
 
@@ -32,8 +41,8 @@ internal sealed class CommitGroup(CommitQueue queue)
         && Waiting.Count(static call => call.IsWaiting) >= CommitQueue.MaxCallers;
 
     /// <summary>
-    /// Starts the group on the thread pool, without the execution context of any caller. It does nothing if the group
-    /// has started already, or has no calls.
+    /// Starts to collect and commit the waiting transactions on the thread pool, without the execution context of any
+    /// caller. It does nothing if this group has started already, or no transaction waits.
     /// </summary>
     public void Start()
     {
@@ -45,7 +54,8 @@ internal sealed class CommitGroup(CommitQueue queue)
     }
 
     /// <summary>
-    /// Returns the keys that more than one of these calls has. For a single call, it returns all its keys.
+    /// Returns the keys on which more than one of these transactions may conflict. For a single transaction, it returns
+    /// all its keys.
     /// </summary>
     private static KeyRange[] SharedKeys(List<QueuedCall> calls) =>
         calls is [{ } only]

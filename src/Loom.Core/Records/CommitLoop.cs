@@ -22,19 +22,24 @@ internal readonly record struct CommitLoop(
 {
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long the call may wait for other writers and retry.</summary>
+    /// <summary>How long a transaction may wait for other writers of its keys, and retry after conflicts.</summary>
     public TimeSpan Timeout { get; init; } = DefaultTimeout;
 
-    /// <summary>The fence that <see cref="Send"/> adds, if it is the fence of a lock. Otherwise it is null.</summary>
+    /// <summary>
+    /// The fenced store of the lock under which the transaction commits, and whose condition <see cref="Send"/> adds.
+    /// It is null if there is no such lock.
+    /// </summary>
     public FencedStore? Fence { get; init; }
 
     /// <summary>
-    /// The key that the function changes, if the caller knows it. The call then queues before its first run.
+    /// The key that the transaction changes, if the caller knows it. The transaction then waits for other writers of
+    /// that key in this process before its function first runs.
     /// </summary>
     public byte[]? Key { get; init; }
 
     /// <summary>
-    /// Whether the caller has just passed a read barrier. A run that writes nothing then needs no check.
+    /// Whether the caller has just passed a read barrier, so that the replica is up to date. A transaction that writes
+    /// nothing then need not send its reads to be checked.
     /// </summary>
     public bool IsFresh { get; init; }
 
@@ -46,7 +51,8 @@ internal readonly record struct CommitLoop(
     public Func<LoomException, TimeSpan?>? PauseBeforeRegrant { get; init; }
 
     /// <summary>
-    /// Runs the function until one of its runs is committed, and returns the revision of that commit.
+    /// Runs a transaction's function and commits its writes, and repeats both after each conflict. Returns the revision
+    /// of the commit.
     /// </summary>
     /// <param name="function">Builds the transaction: an Action, or a Func that returns a Task or a ValueTask.</param>
     /// <param name="ct">Stops the waiting, not a write that was sent.</param>

@@ -4,7 +4,10 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>Sorts the calls of one process into groups, by the keys that they change (rule X4).</summary>
+/// <summary>
+/// Sorts the concurrent transactions of one process into groups, by the keys that they change, so that those on the
+/// same keys commit together and do not conflict (rule X4).
+/// </summary>
 /// <remarks>
 /// <para>Concurrent calls on one key would all read the same revision, and all but one would lose. So a call whose keys
 /// are free is sent at once, and any other call waits at a group that has one of its keys. The queue only saves work:
@@ -19,7 +22,7 @@ namespace Loom.Store.Records;
 /// </remarks>
 internal sealed class CommitQueue
 {
-    /// <summary>The maximum number of calls that may wait at one group.</summary>
+    /// <summary>The maximum number of transactions that may wait to commit in one <see cref="CommitGroup"/>.</summary>
     public const int MaxCallers = 10_000;
 
     private static readonly ConditionalWeakTable<object, CommitQueue> OfReplicas = [];
@@ -32,7 +35,7 @@ internal sealed class CommitQueue
 
     private long lastNumber;
 
-    /// <summary>The number of keys that belong to a group.</summary>
+    /// <summary>The number of keys that are reserved for a <see cref="CommitGroup"/> now.</summary>
     public int KeyCount
     {
         get
@@ -50,7 +53,10 @@ internal sealed class CommitQueue
     /// </summary>
     public static CommitQueue Of(ILoomStore store) => OfReplicas.GetValue(store.Shared, static _ => new CommitQueue());
 
-    /// <summary>Takes the keys for a call that sends its transaction itself.</summary>
+    /// <summary>
+    /// Reserves keys for a transaction that commits alone, so that other transactions of this process on those keys
+    /// wait for it.
+    /// </summary>
     /// <returns>The group to release afterwards, or null if one of the keys is not free.</returns>
     public CommitGroup? TryHold(KeyRange[] keys)
     {
@@ -70,7 +76,9 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Lets a call wait for a slot in a group, and starts that group if necessary.</summary>
+    /// <summary>
+    /// Queues a transaction at the <see cref="CommitGroup"/> that has its keys, and starts that group if necessary.
+    /// </summary>
     /// <exception cref="LoomException">Overloaded, if too many calls wait already.</exception>
     public void Enqueue(QueuedCall call)
     {
@@ -96,7 +104,8 @@ internal sealed class CommitQueue
     }
 
     /// <summary>
-    /// Removes a call that has ended. If it was given a slot meanwhile, its group goes on without it.
+    /// Removes a transaction from the queue when its caller no longer waits. If a commit group has admitted it
+    /// meanwhile, that group goes on without it.
     /// </summary>
     public void Leave(QueuedCall call)
     {
@@ -109,7 +118,7 @@ internal sealed class CommitQueue
         slot?.Skip();
     }
 
-    /// <summary>Lets calls whose transactions were not applied wait at their group again.</summary>
+    /// <summary>Queues transactions that were sent but not applied at their commit group again, for a retry.</summary>
     public void PutBack(CommitGroup group, IEnumerable<QueuedCall> calls)
     {
         lock (gate)
@@ -123,7 +132,10 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Starts a round of a group.</summary>
+    /// <summary>
+    /// Prepares a group's next attempt to commit: it sorts the waiting transactions by age, and finds the first that
+    /// can run.
+    /// </summary>
     /// <returns>The group's oldest call that can run, and the keys for which the group needs a turn. It is null if no
     /// call can run.</returns>
     public (QueuedCall First, KeyRange[] Keys)? BeginRound(CommitGroup group)
@@ -147,7 +159,8 @@ internal sealed class CommitQueue
     }
 
     /// <summary>
-    /// Gives a slot to the next waiting call that fits into the group. Returns null if there is none.
+    /// Admits the next waiting transaction that <paramref name="fits"/> to the group's current commit, so that its
+    /// function runs. Returns its place in that commit, or null if there is no such transaction.
     /// </summary>
     public GroupSlot? CallNext(CommitGroup group, EarlierWrites earlier, Predicate<QueuedCall> fits)
     {
@@ -172,7 +185,7 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Fails all calls that wait at a group with this error.</summary>
+    /// <summary>Fails all transactions that wait to commit in a group with this error.</summary>
     public void FailWaiting(CommitGroup group, LoomException error)
     {
         lock (gate)
@@ -181,7 +194,10 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Ends a group, frees its keys, and starts the groups that its waiting calls form.</summary>
+    /// <summary>
+    /// Ends a commit group and frees its keys. The transactions that still wait at it are sorted into new groups, which
+    /// are started.
+    /// </summary>
     /// <param name="group">The group.</param>
     /// <param name="contended">Keys for which other processes wait too. An empty group keeps them together for a
     /// second. So the next calls on these keys take one turn together, and none sends a transaction out of
@@ -215,8 +231,8 @@ internal sealed class CommitQueue
     }
 
     /// <summary>
-    /// Adds a call to the waiting list of a group, and returns that group. If the call's keys belong to several groups
-    /// that have not started yet, those groups are merged.
+    /// Adds a transaction to the waiting list of the commit group that has its keys, or of a new group, and returns
+    /// that group. If the keys belong to several groups that have not started yet, those groups are merged.
     /// </summary>
     private CommitGroup Place(QueuedCall call)
     {
@@ -263,11 +279,14 @@ internal sealed class CommitQueue
         from.Waiting.Clear();
     }
 
-    /// <summary>Returns whether a call still waits, and none of its keys belongs to another group.</summary>
+    /// <summary>
+    /// Returns whether a transaction still waits to commit, and none of its keys is reserved for another group than
+    /// <paramref name="group"/>.
+    /// </summary>
     private bool CanRun(QueuedCall call, CommitGroup group) =>
         call.IsWaiting && Array.TrueForAll(call.Keys, key => holders.GetValueOrDefault(NameOf(key), group) == group);
 
-    /// <summary>Assigns to a group those of the keys that are free.</summary>
+    /// <summary>Reserves for a commit group those of the keys that no group has yet.</summary>
     private void Claim(CommitGroup group, KeyRange[] keys)
     {
         foreach (KeyRange key in keys)

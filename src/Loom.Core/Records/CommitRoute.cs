@@ -3,14 +3,15 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Decides how the transactions of one call get to the store. While no other call of the process has its keys, the call
-/// sends them itself. Otherwise it waits in the <see cref="CommitQueue"/> for a slot in a group (rule X4).
+/// Decides how the attempts of one <c>CommitAsync</c> call get to the store. While no other transaction of the process
+/// has the same keys, the call sends them itself. Otherwise it waits in the <see cref="CommitQueue"/>, and commits in a
+/// group with those transactions (rule X4).
 /// </summary>
 internal sealed class CommitRoute(QueuedCall call) : IDisposable
 {
     /// <summary>
-    /// After this many conflicts, a call queues for all keys that it reads, and not only for those that it also writes.
-    /// Short transactions have won before that.
+    /// After this many conflicts, a transaction waits for the other writers of all keys that it reads, and not only of
+    /// those that it also writes. Short transactions have committed before that.
     /// </summary>
     private const int LossesBeforeAllReads = 3;
 
@@ -23,14 +24,14 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
     private bool isQueued;
 
     /// <summary>
-    /// What the earlier calls of this call's group have written. It is null if the call has no slot, or always commits
-    /// alone.
+    /// The uncommitted writes of the transactions that come before this one in its commit group. It is null if this
+    /// transaction is in no group, or always commits alone.
     /// </summary>
     public EarlierWrites? Earlier => call.Sender is null ? null : slot?.Earlier;
 
     /// <summary>
-    /// Waits until the function may run. A call whose key is known in advance takes that key, or queues for it, before
-    /// its first run.
+    /// Waits until the transaction's function may run, which is when its commit group admits it, or at once if it is
+    /// not queued. A transaction whose key is known in advance first reserves that key, or queues for it.
     /// </summary>
     public async ValueTask AwaitRunAsync()
     {
@@ -48,7 +49,8 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
     }
 
     /// <summary>
-    /// Takes the keys of a finished run, or queues for them. Only a run shows on which keys a call meets other calls.
+    /// Reserves the keys on which a built transaction may conflict, or queues it behind the other transactions of this
+    /// process that have them. Those keys are known only after the transaction's function has run.
     /// </summary>
     /// <returns>False if the call must wait for the keys. Its function must then run again, because what it has read
     /// will be stale.</returns>
@@ -69,8 +71,8 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
     }
 
     /// <summary>
-    /// Queues the call again as the first of a later group, because its function cannot run behind the other calls of
-    /// this one.
+    /// Queues the transaction again as the first of a later commit group, because its function cannot run behind the
+    /// uncommitted writes of the current group.
     /// </summary>
     public void Postpone()
     {
@@ -79,10 +81,15 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
         Release();
     }
 
-    /// <summary>Tells the group that no server responds, so that it fails its waiting calls too.</summary>
+    /// <summary>
+    /// Tells this transaction's commit group that no server responds, so that the group fails its waiting transactions
+    /// too.
+    /// </summary>
     public void NoteOutage(LoomException outage) => slot?.Outage = outage;
 
-    /// <summary>Sends the transaction, alone or with its group.</summary>
+    /// <summary>
+    /// Sends the transaction to the store, alone or in one log entry with the others of its commit group.
+    /// </summary>
     /// <returns>The revision of the commit, or null if the transaction was not applied.</returns>
     public async ValueTask<Revision?> SendAsync(Transaction transaction, long revisionRead)
     {
@@ -103,7 +110,10 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
         return result?.Revision;
     }
 
-    /// <summary>Gives up the keys or the slot that this call has, so that other calls can go on.</summary>
+    /// <summary>
+    /// Frees the keys that this transaction has reserved, or its place in a commit group, so that other transactions
+    /// can go on.
+    /// </summary>
     public void Release()
     {
         GroupSlot? skipped = slot;

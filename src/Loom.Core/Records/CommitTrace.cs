@@ -27,7 +27,10 @@ internal sealed class CommitTrace : IDisposable
 
     public void Built(Commit commit) => activity?.SetTag("loom.map", MapsOf(commit.ToTransaction(null)));
 
-    /// <summary>Adds the event that another writer has changed what the run had read.</summary>
+    /// <summary>
+    /// Adds an event to the commit's tracing span, which says that another writer has changed what the transaction had
+    /// read.
+    /// </summary>
     public void Conflict()
     {
         if (activity is not null && runs <= MaxEvents)

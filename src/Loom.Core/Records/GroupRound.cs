@@ -18,13 +18,14 @@ namespace Loom.Store.Records;
 internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn turn)
 {
     /// <summary>
-    /// No further call joins a round that has this many bytes. That is well below the default limit of a request.
+    /// Once the transactions that commit together have this many bytes, no further one is added. That is well below the
+    /// default limit of a request.
     /// </summary>
     private const int MaxBytes = 512 << 10;
 
     /// <summary>
-    /// How long the finished calls wait for further calls, and also how long they wait for one function. So a slow
-    /// function holds up only the calls behind it.
+    /// How long the transactions that are ready to commit wait for further ones to join them, and also how long they
+    /// wait for the function of any one. So a slow function holds up only the transactions behind it.
     /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(250);
 
@@ -35,14 +36,19 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
     private long firstFilled;
     private int maxSize = TransactionGroup.MaxTransactions;
 
-    /// <summary>The calls that have submitted a transaction, in the order of the round.</summary>
+    /// <summary>
+    /// The callers whose transactions this attempt commits together, in the order in which the store applies them.
+    /// </summary>
     public List<QueuedCall> Calls { get; } = [];
 
     private bool HasRoom =>
         slots.Count == 0
         || (slots.Count < maxSize && earlier.Bytes < MaxBytes && Stopwatch.GetElapsedTime(firstFilled) < MaxWait);
 
-    /// <summary>Lets the waiting calls run their functions, one after the other.</summary>
+    /// <summary>
+    /// Lets the transactions that wait at the commit group run their functions, one after the other, and collects what
+    /// they write for one log entry.
+    /// </summary>
     public async Task CollectAsync()
     {
         Predicate<QueuedCall> fits = Fits;
@@ -70,7 +76,9 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
         }
     }
 
-    /// <summary>Sends the collected transactions, and tells each call its outcome.</summary>
+    /// <summary>
+    /// Sends the collected transactions as one log entry, and tells each caller whether its transaction was applied.
+    /// </summary>
     /// <returns>Whether another writer came first, so that nothing was applied.</returns>
     public async Task<bool> CommitAsync()
     {
@@ -128,8 +136,8 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
     }
 
     /// <summary>
-    /// Sends the transactions in the execution context of the first call. A call's token is used only if the call is
-    /// alone, because its cancellation would leave the outcome of the others unknown.
+    /// Sends the collected transactions as one request, in the execution context of the first caller. A caller's token
+    /// is used only if that caller is alone, because its cancellation would leave the outcome of the others unknown.
     /// </summary>
     private Task<TransactionResult> SendAsync()
     {
@@ -150,9 +158,9 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
     }
 
     /// <summary>
-    /// Handles an error of the whole request. A refusal of several transactions may be the fault of just one, so no
-    /// call gets it. The first call is retried alone, and the others in groups of half the size, until each refusal is
-    /// that of a single call. Any other error goes to all calls.
+    /// Handles an error of the request that carried the collected transactions. A refusal of several transactions may
+    /// be the fault of just one, so no caller gets it. The first transaction is retried alone, and the others in groups
+    /// of half the size, until each refusal is that of a single one. Any other error goes to all callers.
     /// </summary>
     private void Fail(Exception error)
     {
@@ -170,8 +178,8 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
     }
 
     /// <summary>
-    /// Makes the calls from <paramref name="position"/> on run again. They are back in the queue before they are told,
-    /// so that they keep their places.
+    /// Makes the collected transactions from <paramref name="position"/> on run again, because they were not applied.
+    /// They are back in the queue before their callers are told, so that they keep their places.
     /// </summary>
     private void RepeatFrom(int position)
     {

@@ -14,19 +14,22 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
 
     public QueuedCall Call => call;
 
-    /// <summary>What the calls before this one have written.</summary>
+    /// <summary>The uncommitted writes of the transactions that come before this one in its commit group.</summary>
     public EarlierWrites Earlier => earlier;
 
-    /// <summary>Completes with the call's transaction, or with null if the group goes on without the call.</summary>
+    /// <summary>
+    /// Completes with the transaction that the caller submits to its commit group, or with null if the group goes on
+    /// without it.
+    /// </summary>
     public Task<Filling?> Filled => filled.Task;
 
     /// <summary>
-    /// The error of a read of this call to which no server has responded, or null. The next call would wait as long,
-    /// and fail too.
+    /// The error of a read in this transaction to which no server has responded, or null. The next transaction of the
+    /// commit group would wait as long, and fail too.
     /// </summary>
     public LoomException? Outage { get; set; }
 
-    /// <summary>Submits the call's transaction to the group.</summary>
+    /// <summary>Submits a built transaction to its commit group, which sends it together with the others.</summary>
     /// <returns>False if the function took so long that the group has gone on without it.</returns>
     public bool TryFill(Transaction transaction, long revisionRead)
     {
@@ -37,11 +40,11 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
     }
 
     /// <summary>
-    /// Lets the group go on without this call, unless the call has already submitted its transaction.
+    /// Lets the commit group go on without this caller's transaction, unless the caller has already submitted it.
     /// </summary>
     public void Skip() => filled.TrySetResult(null);
 
-    /// <summary>Waits for the outcome of the submitted transaction.</summary>
+    /// <summary>Waits until the commit group has sent the submitted transaction, and returns its outcome.</summary>
     /// <returns>The result, or null if the transaction was not applied. The call is then in the queue again.</returns>
     public async ValueTask<TransactionResult?> AwaitOutcomeAsync()
     {
@@ -62,7 +65,10 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
         return ending.Result;
     }
 
-    /// <summary>Tells the call its outcome: a result, an error, or neither if it must run again.</summary>
+    /// <summary>
+    /// Tells the caller the outcome of the transaction that it has submitted to a commit group: a result, an error, or
+    /// neither if the transaction must run again.
+    /// </summary>
     public void End(TransactionResult? result, Exception? error = null) => ended.SetResult(new Ending(result, error));
 
     private static Transaction WithCopiedBytes(Transaction transaction) =>
@@ -83,7 +89,7 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
             _ => write,
         };
 
-    /// <summary>What a call submits to its group.</summary>
+    /// <summary>A built transaction, as its caller submits it to a <see cref="CommitGroup"/>.</summary>
     /// <param name="Transaction">What the function has built.</param>
     /// <param name="RevisionRead">The revision of its reads, or 0 if it has read nothing from the store.</param>
     /// <param name="Context">The caller's trace and other ambient values.</param>

@@ -17,7 +17,8 @@ namespace Loom.Store.Records;
 internal sealed class GroupTurn : IDisposable
 {
     /// <summary>
-    /// How long a place is renewed after its turn has come. It then expires within the maximum length of a turn.
+    /// For how long this process keeps renewing its place once it is first among the processes that wait to write the
+    /// same keys. The place then expires within <c>TurnRequest.MaxTurnMilliseconds</c>.
     /// </summary>
     private static readonly TimeSpan RenewsFor = TimeSpan.FromMilliseconds(
         TurnRequest.MaxTurnMilliseconds - TurnRequest.LifetimeMilliseconds
@@ -26,17 +27,21 @@ internal sealed class GroupTurn : IDisposable
     // The current place, or null. The renewals of a place stop when it is no longer stored here.
     private volatile Place? place;
 
-    /// <summary>Whether the group has a place in the queue, which it must use or leave.</summary>
+    /// <summary>
+    /// Whether the commit group has a place among the processes that wait to write the same keys. It must use that
+    /// place for a commit, or leave it.
+    /// </summary>
     public bool IsQueued => place is not null;
 
     /// <summary>
-    /// The request to attach to a transaction, so that its success ends the turn. It is null if the group has no place.
+    /// The request to attach to the commit, so that its success lets the next waiting process write the same keys. It
+    /// is null if this commit group has no place among those processes.
     /// </summary>
     public TurnRequest? Use => place is { } own ? new TurnRequest(own.Ticket, TurnStep.Use, []) : null;
 
     /// <summary>
-    /// Waits until no other process is ahead of this one on these keys. If the group has a place already, it keeps that
-    /// place.
+    /// Joins the cluster's queue of processes that want to write these keys, and waits until no other process is ahead.
+    /// If this commit group has a place in that queue already, it keeps that place.
     /// </summary>
     /// <param name="store">The store to which the requests go. The rights of its user decide for which keys the place
     /// can hold other writers back.</param>
@@ -74,10 +79,16 @@ internal sealed class GroupTurn : IDisposable
         }
     }
 
-    /// <summary>Notes that a transaction with <see cref="Use"/> has succeeded, which has ended the turn.</summary>
+    /// <summary>
+    /// Notes that a commit with <see cref="Use"/> has succeeded, and so has given up this process's place among the
+    /// waiting writers.
+    /// </summary>
     public void NoteUsed() => place = null;
 
-    /// <summary>Leaves the queue, so that the next process need not wait until the place expires.</summary>
+    /// <summary>
+    /// Leaves the cluster's queue of processes that wait to write the same keys, so that the next process need not wait
+    /// until this one's place expires.
+    /// </summary>
     public void Dispose()
     {
         _ = place?.SendAsync(TurnStep.Leave);
@@ -104,12 +115,18 @@ internal sealed class GroupTurn : IDisposable
 
         public KeyRange[] Keys { get; set; } = [];
 
-        /// <summary>The <see cref="Stopwatch"/> timestamp at which the turn came.</summary>
+        /// <summary>
+        /// The <see cref="Stopwatch"/> timestamp at which this process became the first of those that wait to write the
+        /// same keys.
+        /// </summary>
         public long Began { get; set; }
 
         public bool IsOver => Stopwatch.GetElapsedTime(Began) > RenewsFor;
 
-        /// <summary>Sends one request for this place. It returns null if the request has failed.</summary>
+        /// <summary>
+        /// Sends one request to take, renew or leave this place among the processes that wait to write the same keys.
+        /// It returns null if the request has failed.
+        /// </summary>
         public async Task<TransactionResult?> SendAsync(TurnStep step)
         {
             TurnRequest request = new(ticket, step, step == TurnStep.Leave ? [] : Keys);

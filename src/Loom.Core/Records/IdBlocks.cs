@@ -14,8 +14,8 @@ internal sealed class IdBlocks
     public const int DefaultSize = 100;
 
     /// <summary>
-    /// The maximum number of keys with a block. Beyond it all blocks are dropped, which leaves gaps but never repeats
-    /// an id.
+    /// The maximum number of id sequences for which this process keeps a block of reserved ids. Beyond it all blocks
+    /// are dropped, which leaves gaps but never repeats an id.
     /// </summary>
     private const int MaxKeys = 10_000;
 
@@ -70,7 +70,8 @@ internal sealed class IdBlocks
     }
 
     /// <summary>
-    /// Returns the next id of the key's block, or null if there is no block, or it is used up or no longer valid.
+    /// Returns the next id that this process has reserved for the sequence <paramref name="key"/>, or null if it has
+    /// none left, or its reservation is no longer valid.
     /// </summary>
     private long? Take(string key)
     {

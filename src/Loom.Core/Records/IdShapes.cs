@@ -15,7 +15,10 @@ internal static class IdShapes
 {
     private const string MayBeTrimmed = "A type whose members were trimmed is refused, with the advice to register it.";
 
-    /// <summary>Returns the conversion for a <c>Ulid</c>, or for a type that wraps one value.</summary>
+    /// <summary>
+    /// Returns the functions that convert an id to the value under which it is stored and back, for a <c>Ulid</c> or
+    /// for a type that wraps one value.
+    /// </summary>
     /// <exception cref="NotSupportedException">The message says why the type is no id.</exception>
     public static IdConversion Recognize(Type type)
     {

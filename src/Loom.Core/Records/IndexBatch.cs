@@ -25,10 +25,15 @@ internal sealed class IndexBatch
 
     public IReadOnlyList<KeyValue> Records { get; }
 
-    /// <summary>The keys of the records that follow, or null if these are the last.</summary>
+    /// <summary>
+    /// The range of the map's records that come after this batch, or null if the batch has the last ones.
+    /// </summary>
     public KeyRange? Rest { get; }
 
-    /// <summary>Reads the first records of a range, at the newest revision that the store has.</summary>
+    /// <summary>
+    /// Reads the first records of a range together with their stored entries in an index, at the newest revision that
+    /// the store has.
+    /// </summary>
     public static async ValueTask<IndexBatch> ReadAsync(
         ILoomStore store,
         MapKeys keys,

@@ -20,16 +20,16 @@ namespace Loom.Store.Records;
 internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout index)
 {
     /// <summary>
-    /// The size at which a request is sent. It leaves room for the rest of the request, whose limit is 1.5 MiB by
-    /// default.
+    /// The size in bytes at which the collected index entries are sent to the store. It leaves room for the rest of the
+    /// request, whose limit is 1.5 MiB by default.
     /// </summary>
     private const int MaxRequestBytes = 512 << 10;
 
     private const int PendingStep = 100;
 
     /// <summary>
-    /// The error that has kept a record pending in the last <see cref="IndexPendingAsync"/>, or null if no record is at
-    /// fault.
+    /// The error for which the last <see cref="IndexPendingAsync"/> could not index a record that lacks its entries, or
+    /// null if no record is at fault.
     /// </summary>
     public LoomException? PendingFault { get; private set; }
 
@@ -126,8 +126,9 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     }
 
     /// <summary>
-    /// Stores a text in one of the state keys beside the index's definition, or deletes that key if
-    /// <paramref name="text"/> is null. It writes only if that changes something.
+    /// Stores a note on the index, such as why its build has failed, in the key named <paramref name="state"/> beside
+    /// the index's definition. It deletes that key if <paramref name="text"/> is null, and writes only if that changes
+    /// something.
     /// </summary>
     public async Task NoteAsync(string state, string? text, CancellationToken ct)
     {

@@ -111,9 +111,9 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
     }
 
     /// <summary>
-    /// Drops a stored index that this map lacks, once no process has it and its successor, if any, is built. An
-    /// enforced index is retired only if the application says so, because merely forgetting it must not allow
-    /// duplicates.
+    /// Drops a stored index that this process's map lacks, once no process declares it, and the new index of the same
+    /// name, if any, is built. An enforced unique index is dropped only if the application says so, because merely
+    /// forgetting it must not allow duplicates.
     /// </summary>
     private void Retire(LoomTransaction t, Seen seen, StoredIndex other)
     {
@@ -138,7 +138,8 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
     }
 
     /// <summary>
-    /// Runs a change as one transaction, which has read the stored indexes and the running processes.
+    /// Runs a change of the map's index definitions as one transaction. The function gets the stored indexes, and the
+    /// running processes that have declared the map.
     /// </summary>
     /// <returns>Whether it has written anything.</returns>
     private async Task<bool> ChangeAsync(Func<LoomTransaction, Seen, ValueTask> change, CancellationToken ct)

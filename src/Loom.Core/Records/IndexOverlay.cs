@@ -2,7 +2,10 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>Corrects the stored entries of an index for one query (rule X7).</summary>
+/// <summary>
+/// Corrects, for one query, the stored index entries that are outdated because their records were written without the
+/// index, or by the query's own transaction (rule X7).
+/// </summary>
 /// <remarks>
 /// Two kinds of records may have outdated entries: pending records, which were written without this index, and records
 /// that the query's own transaction has written, because the store changes entries only at the commit. The overlay
@@ -21,8 +24,8 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts,
     private Queue<KeyValue> added = [];
 
     /// <summary>
-    /// Computes the right entries for the records that have one of these pending marks, and for those that the
-    /// transaction has written.
+    /// Computes the right index entries for the records whose stored ones may be outdated: those that
+    /// <paramref name="marks"/> names as written without this index, and those that the transaction has written.
     /// </summary>
     /// <returns>Whether any entry needs a correction.</returns>
     public async ValueTask<bool> ReadAsync(
@@ -51,7 +54,8 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts,
     }
 
     /// <summary>
-    /// Returns the corrected entries of one step of the range. Call it once for each step, in their order.
+    /// Returns one page of stored index entries, with the outdated ones replaced by the right ones. Call it once for
+    /// each page, in their order.
     /// </summary>
     public IReadOnlyList<KeyValue> Correct(RangeResult step)
     {

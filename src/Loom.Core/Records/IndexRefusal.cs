@@ -29,8 +29,8 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Derived);
 
     /// <summary>
-    /// Fixes the cause of the refusal, or throws an error that explains it. It returns if another attempt may succeed,
-    /// or if this map was not the cause.
+    /// Fixes the cause for which the store has refused a commit because of this map's indexes, or throws an error that
+    /// explains it. It returns if another attempt may succeed, or if this map was not the cause.
     /// </summary>
     /// <param name="code">The error code of the refusal.</param>
     /// <param name="mayWait">Whether the call still has time to wait for a build.</param>

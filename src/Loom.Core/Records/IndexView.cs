@@ -3,7 +3,8 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The start of a query: its first step, and the corrections that are needed to read its index at that revision.
+/// The start of a query: its first page of keys, and the corrections that outdated entries of its index need at that
+/// revision.
 /// </summary>
 /// <remarks>
 /// A query of an index must equal a filter over all records, or fail (rule X7). So the first step is read together with
@@ -14,13 +15,13 @@ namespace Loom.Store.Records;
 internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
 {
     /// <summary>
-    /// The maximum number of pending records, all of which each query must read. With more, the index counts as not
-    /// built until they are indexed.
+    /// The maximum number of records that were written without their index entries, all of which each query of that
+    /// index must read. With more, the index counts as not built until they are indexed.
     /// </summary>
     private const int MaxPending = 1000;
 
     /// <summary>
-    /// Reads the first step of a query, through an index or, if <paramref name="index"/> is null, in the order of the
+    /// Reads the first page of a query, through an index or, if <paramref name="index"/> is null, in the order of the
     /// keys.
     /// </summary>
     /// <exception cref="LoomException">IndexNotBuilt. A declared map has waited for the build first.</exception>

@@ -18,7 +18,10 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
 {
     private readonly List<Change> changes = [];
 
-    /// <summary>Returns <paramref name="next"/> with the unknown members of <paramref name="stored"/> added.</summary>
+    /// <summary>
+    /// Returns the JSON <paramref name="next"/>, extended by the members of the JSON <paramref name="stored"/> that
+    /// <paramref name="type"/> does not know, so that an update does not drop them.
+    /// </summary>
     /// <exception cref="LoomException">OutdatedMap: it is not certain to which object a member belongs now.</exception>
     public static byte[] Keep(KnownMembers type, string key, ReadOnlyMemory<byte> stored, byte[] next)
     {
@@ -82,9 +85,10 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
     }
 
     /// <summary>
-    /// Returns the change of an object with unknown members that may have moved, or null if there is none. An object
-    /// may have moved if its old value is now in another place, or its place has the old value of another object. Null
-    /// counts as a value, so this also finds an object that is gone while another is new.
+    /// Returns an updated JSON object whose unknown members cannot safely be kept, because the update may have moved
+    /// the object, or null if there is none. An object may have moved if its old value is now in another place, or its
+    /// place has the old value of another object. Null counts as a value, so this also finds an object that is gone
+    /// while another is new.
     /// </summary>
     private Change? FindUncertain()
     {
@@ -96,8 +100,9 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
     }
 
     /// <summary>
-    /// Merges the values at one place of the document. For a removed value <paramref name="next"/> is null, and for a
-    /// new value <paramref name="stored"/> is the default.
+    /// Copies the JSON members that <paramref name="type"/> does not know from a stored value into the new value at the
+    /// same place of the document. For a removed value <paramref name="next"/> is null, and for a new value
+    /// <paramref name="stored"/> is the default.
     /// </summary>
     private void Visit(KnownMembers? type, JsonElement stored, JsonNode? next)
     {
@@ -136,7 +141,10 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         }
     }
 
-    /// <summary>Merges the members of one object.</summary>
+    /// <summary>
+    /// Copies the members that <paramref name="type"/> does not know from one stored JSON object into the object that
+    /// replaces it, and does the same inside the members that it knows.
+    /// </summary>
     /// <returns>The name of an unknown member of this object itself, or null if it has none.</returns>
     private string? VisitMembers(KnownMembers type, JsonProperty[] stored, JsonObject next)
     {
@@ -193,8 +201,8 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
     }
 
     /// <summary>
-    /// The known members of the object at one place, as JSON before and after the update. A side is null if the place
-    /// has no object then.
+    /// How an update has changed the object at one place of a JSON document: the members that its type knows, as JSON
+    /// before and after, and the name of one that it does not know. A side is null if the place has no object then.
     /// </summary>
     private sealed record Change(Type Type, string? Before, string? After, string? Unknown);
 }

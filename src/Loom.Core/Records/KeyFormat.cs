@@ -54,7 +54,8 @@ internal sealed class KeyFormat
     }
 
     /// <summary>
-    /// The names of the parts' encodings, such as <c>string, integer</c>, as the definition of an index stores them.
+    /// The names of the encodings of a key's parts, such as <c>string, integer</c> for a tuple, as the definition of an
+    /// index stores them.
     /// </summary>
     public string Forms => string.Join(", ", parts.Select(part => part.Form));
 

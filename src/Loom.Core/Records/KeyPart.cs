@@ -19,8 +19,8 @@ internal static class KeyPart
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
     /// <summary>
-    /// The name of the encoding for a type (<see cref="KeyForms"/>), or null if the type has none. Types whose
-    /// encodings have the same name can share an index.
+    /// Returns the name of the encoding with which a type is stored in a key (<see cref="KeyForms"/>), or null if the
+    /// type has none. Types whose encodings have the same name can share an index.
     /// </summary>
     public static string? FormOf(Type type, bool isIndexed) =>
         type switch

@@ -38,7 +38,7 @@ internal sealed class KeyPartFormat
     /// <inheritdoc cref="KeyPart.FormOf"/>
     public string Form { get; }
 
-    /// <summary>Encodes one part as text.</summary>
+    /// <summary>Encodes a key, or one item of a key that is a tuple, as text.</summary>
     /// <param name="part">The part. An id may also be given as the value that it wraps, such as the text of a
     /// prefix.</param>
     /// <exception cref="ArgumentException">The part has another type, or would not be read back as it is.</exception>
@@ -64,7 +64,7 @@ internal sealed class KeyPartFormat
             : KeyPart.Write(type, part);
     }
 
-    /// <summary>Decodes one part from its text.</summary>
+    /// <summary>Decodes a key, or one item of a key that is a tuple, from its text.</summary>
     /// <exception cref="FormatException">The text is no part of this type.</exception>
     /// <exception cref="OverflowException">A number is too large for this type.</exception>
     public object Read(string text) => inner is null ? KeyPart.Read(type, text) : IdOf(inner.Read(text));

@@ -89,7 +89,10 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
     public KnownMembers ReaderOf(JsonElement stored) =>
         tag is not null && stored.TryGetProperty(tag, out JsonElement name) ? Named(name.ToString()) : this;
 
-    /// <summary>Returns the member with this name, or null if the type would skip it in a read.</summary>
+    /// <summary>
+    /// Returns the JSON member with this name, or null if the type does not know it, and would skip it when it is
+    /// deserialized.
+    /// </summary>
     public Member? Find(string name)
     {
         bool isDiscriminator = isDerived && name == tag;
@@ -145,15 +148,16 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
     }
 
     /// <summary>
-    /// Finds a stored member, and first tries the member that the type has at the same position. Stored objects usually
-    /// have the type's order, and their names then need not be allocated as strings.
+    /// Returns the type's member for a property of stored JSON, or null if the type does not know it. It first tries
+    /// the member at the same position. Stored objects usually have the type's order, and their names then need not be
+    /// allocated as strings.
     /// </summary>
     private Member? Find(JsonProperty stored, int place) =>
         place < InOrder.Length && stored.NameEquals(InOrder[place].Name) ? InOrder[place].Member : Find(stored.Name);
 
     private KnownMembers? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
 
-    /// <summary>A member that the type reads.</summary>
+    /// <summary>A JSON member that a type knows, and so reads when it is deserialized.</summary>
     /// <param name="Name">The name as the type writes it. The stored name may differ in case.</param>
     /// <param name="Inner">The known members of its value, or null if that value has no members.</param>
     internal readonly record struct Member(string Name, KnownMembers? Inner);

@@ -236,8 +236,8 @@ public sealed partial class LoomTransaction
     }
 
     /// <summary>
-    /// Adds a write that must read first. The run waits for that write and keeps its error, so the caller need not
-    /// await the task.
+    /// Adds a write to the transaction that <paramref name="write"/> can build only after a read. The commit waits for
+    /// that write and fails with its error, so the caller need not await the task.
     /// </summary>
     internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
         Reads.PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true)).AsTask();
@@ -282,8 +282,8 @@ public sealed partial class LoomTransaction
     private void Plan(Func<Reader, ValueTask<Operation>> write) => _ = PlanAsync(write);
 
     /// <summary>
-    /// Returns the mod revision with which the function has read a key. It is 0 if the key was absent or was not read,
-    /// so that a put of it is no update.
+    /// Returns the mod revision with which this transaction has read a key. It is 0 if the key was absent or was not
+    /// read, so that a put of it replaces the key blindly and is no update.
     /// </summary>
     private long BasisOf(ReadOnlyMemory<byte> key)
     {

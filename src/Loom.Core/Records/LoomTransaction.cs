@@ -25,8 +25,8 @@ public sealed partial class LoomTransaction
     internal FencedStore? Fence { get; init; }
 
     /// <summary>
-    /// Whether a write depends on the date, while the store did not know the cluster's date yet. The function then runs
-    /// once more.
+    /// Whether a write of this transaction depends on the current date, while the store did not know the cluster's date
+    /// yet. The transaction's function then runs once more.
     /// </summary>
     internal bool LacksDate { get; set; }
 
@@ -87,7 +87,10 @@ public sealed partial class LoomTransaction
         }
     }
 
-    /// <summary>Throws if a map has a fence that this transaction's commit would not check.</summary>
+    /// <summary>
+    /// Throws if a map may be written only under a lock (<paramref name="ofMap"/>), and this transaction's commit would
+    /// not check that lock.
+    /// </summary>
     internal void RequireFence(FencedStore? ofMap)
     {
         if (ofMap is not null && !ofMap.Token.Equals(Fence?.Token))
@@ -129,7 +132,10 @@ public sealed partial class LoomTransaction
 
     private static LeaseId? Named(LeaseId lease) => lease == LeaseId.None ? null : lease;
 
-    /// <summary>Puts a plain key. If the function has read it, the put is an update.</summary>
+    /// <summary>
+    /// Adds the put of a key outside of a map. If this transaction has read the key, the put is an update, and so may
+    /// keep the key's lease and the stored members that its type does not know.
+    /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The new bytes.</param>
     /// <param name="lease">The key's new lease. With null, an update keeps the lease that the key has.</param>

@@ -118,7 +118,8 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         removed.Contains(stored.Name) || All.Any(own => own.Name == stored.Name && own.Id != stored.Id);
 
     /// <summary>
-    /// Notes whether any process has a stored index, and returns for how long this map has seen that index unused.
+    /// Notes whether any running process declares a stored index, and returns for how long this map has seen none that
+    /// does.
     /// </summary>
     public TimeSpan UnusedFor(StoredIndex index, bool isUsed, DateTimeOffset now)
     {

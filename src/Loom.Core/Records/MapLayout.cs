@@ -78,8 +78,8 @@ internal sealed class MapLayout<TKey, TValue>
     public int Version => format.Version;
 
     /// <summary>
-    /// Whether a write has found that <see cref="VersionKey"/> exists, so that the next writes read first. This only
-    /// saves failed attempts.
+    /// Whether a write has found that the map may have records with a version above 1 (<see cref="VersionKey"/>), so
+    /// that the next writes read the old record first. This only saves failed attempts.
     /// </summary>
     public bool HasVersions { get; set; }
 

@@ -18,7 +18,10 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     private long stored;
 
-    /// <summary>Stores all records.</summary>
+    /// <summary>
+    /// Stores all values in the map, each under the key that <paramref name="keyOf"/> returns, in as many transactions
+    /// as needed.
+    /// </summary>
     /// <returns>How many records it has stored.</returns>
     public async Task<long> RunAsync(IAsyncEnumerable<TValue> values, Func<TValue, TKey> keyOf)
     {

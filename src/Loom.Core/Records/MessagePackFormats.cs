@@ -89,8 +89,9 @@ internal sealed class MessagePackFormats : IFormatterResolver
     }
 
     /// <summary>
-    /// Wraps the formatter of an object. It finds unknown members in a strict read, and supplies the default values of
-    /// constructor parameters that a stored object lacks.
+    /// Wraps MessagePack's formatter for the objects of one type. It finds stored members that the type does not know
+    /// if the options ask for that, and supplies the default values of constructor parameters that a stored object
+    /// lacks.
     /// </summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     private sealed class Members<T> : IMessagePackFormatter<T>

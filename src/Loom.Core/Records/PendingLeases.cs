@@ -13,7 +13,10 @@ internal sealed class PendingLeases
     private readonly Dictionary<LeaseId, (string Map, TimeSpan TimeToLive)> wanted = [];
     private readonly Dictionary<LeaseId, LeaseId> taken = [];
 
-    /// <summary>Returns the placeholder for one put. It is negative, and Loom grants only positive ids.</summary>
+    /// <summary>
+    /// Returns a placeholder for the lease of one put with a time to live, which the commit replaces with a real lease.
+    /// It is negative, and Loom grants only positive ids.
+    /// </summary>
     /// <param name="map">The name of the record's map, or the empty name for a plain key.</param>
     /// <param name="timeToLive">What the caller has asked for.</param>
     public LeaseId Add(string map, TimeSpan timeToLive)
@@ -24,7 +27,10 @@ internal sealed class PendingLeases
         return placeholder;
     }
 
-    /// <summary>Gets the leases, and returns the same transaction with them in place of the placeholders.</summary>
+    /// <summary>
+    /// Gets a lease for each put with a time to live, and returns the same transaction with those leases in place of
+    /// their placeholders.
+    /// </summary>
     public async ValueTask<Transaction> AttachAsync(
         ILoomStore store,
         Transaction transaction,
@@ -51,8 +57,8 @@ internal sealed class PendingLeases
     }
 
     /// <summary>
-    /// Stops sharing the leases that were attached, because one of them was revoked or has ended. The next run then
-    /// gets new ones.
+    /// Stops sharing the leases that this transaction's puts have got, because one of them was revoked or has ended.
+    /// The next attempt of the transaction then gets new ones.
     /// </summary>
     public void Forget(ILoomStore store)
     {

@@ -64,7 +64,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// <summary>The key of the last record that was returned, or of its entry. A cursor continues behind it.</summary>
     public ReadOnlyMemory<byte> LastKey { get; private set; }
 
-    /// <summary>The total size of the values that were returned, in bytes.</summary>
+    /// <summary>The total size of the values of the records that this query has returned so far, in bytes.</summary>
     public long BytesReturned { get; private set; }
 
     private MapLayout<TKey, TValue> Map => selection.Map;
@@ -86,7 +86,9 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         }
     }
 
-    /// <summary>Starts a query by reading its first step, which decides the revision.</summary>
+    /// <summary>
+    /// Starts a query by reading its first page of keys, which decides the revision of all later reads.
+    /// </summary>
     /// <param name="selection">The query.</param>
     /// <param name="expected">How many records the caller will probably take. One more key tells whether there are
     /// others.</param>
@@ -98,7 +100,8 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     ) => new QueryRun<TKey, TValue>(selection, expected).OpenAsync(selection.Query(expected + 1), ct);
 
     /// <summary>
-    /// Counts the records. It reads them only for a filter, and their entries only if some of those are outdated.
+    /// Counts the records of a query. It reads their values only if the query has a filter, and the index entries only
+    /// if some of those are outdated.
     /// </summary>
     public static async ValueTask<long> CountAsync(Selection<TKey, TValue> selection, CancellationToken ct)
     {
@@ -201,7 +204,10 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         }
     }
 
-    /// <summary>Makes a step the current one, and prepares the query of the step after it.</summary>
+    /// <summary>
+    /// Makes <paramref name="step"/> the page of keys from which records are returned next, and prepares the query for
+    /// the page after it.
+    /// </summary>
     private void Enter(RangeQuery query, RangeResult step)
     {
         pairs = view.Overlay?.Correct(step) ?? step.KeyValues;
@@ -209,7 +215,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         rest = Scan.After(query, step);
     }
 
-    /// <summary>Reads the records of the next entries together.</summary>
+    /// <summary>Reads the records that the next index entries point to, in one batch.</summary>
     private async ValueTask FetchAsync(CancellationToken ct)
     {
         if (reader.Transaction is { Set.Count: > MaxConditionsBeforeCover } run)

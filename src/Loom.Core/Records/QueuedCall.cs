@@ -4,12 +4,14 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Holds what the <see cref="CommitQueue"/> and its groups know about one call of a <see cref="CommitLoop"/>: its keys,
-/// its conflicts, its timeout, and its wait for a slot.
+/// Holds what the <see cref="CommitQueue"/> knows about one transaction across its retries: its keys, its conflicts,
+/// its timeout, and its wait to join a group that commits together.
 /// </summary>
 internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
 {
-    /// <summary>The number of conflicts after which a call retries however short its timeout is.</summary>
+    /// <summary>
+    /// The number of conflicts after which a transaction is still retried, however short its timeout is.
+    /// </summary>
     public const int FreeLosses = 2;
 
     private static readonly TimeSpan WaitForFreeAttempt = TimeSpan.FromSeconds(1);
@@ -20,51 +22,60 @@ internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
 
     public CancellationToken Token => token;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp at which the call started.</summary>
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the caller started the transaction. Its timeout counts from then.
+    /// </summary>
     public long Began { get; } = Stopwatch.GetTimestamp();
 
     /// <summary>
-    /// The call's position among all calls that have ever waited, or 0 before its first wait. The queue serves the
-    /// lowest number first.
+    /// The order in which this transaction first entered the <see cref="CommitQueue"/>, or 0 if it has never waited
+    /// there. The queue serves the lowest number first.
     /// </summary>
     public long Number { get; set; }
 
-    /// <summary>The keys and ranges on which the call may conflict with other calls.</summary>
+    /// <summary>The keys and ranges on which this transaction may conflict with other transactions.</summary>
     public KeyRange[] Keys { get; set; } = [];
 
-    /// <summary>How many conflicts the call has lost, because another writer had changed what it had read.</summary>
+    /// <summary>
+    /// How many commits of this transaction have failed because another writer had changed what it had read.
+    /// </summary>
     public int Losses { get; set; }
 
     /// <summary>
-    /// Whether the call must be the first of its group, because its function must read the store itself and cannot run
-    /// behind uncommitted writes.
+    /// Whether this transaction must be the first of its commit group, because its function must read the store itself
+    /// and cannot run behind uncommitted writes.
     /// </summary>
     public bool MustBeFirst { get; set; }
 
-    /// <summary>The maximum number of calls in a group that has this call.</summary>
+    /// <summary>The maximum number of transactions in a commit group that contains this one.</summary>
     public int MaxGroup { get; set; } = TransactionGroup.MaxTransactions;
 
     /// <summary>
-    /// The user, the rights and the fence with which the call is sent. Only calls with equal senders share a group. It
-    /// is null for a call that always commits alone.
+    /// The user, the revision of that user's rights, and the lock's fence with which this transaction is sent.
+    /// Transactions commit together only if these are equal. It is null for one that always commits alone.
     /// </summary>
     public (string? User, long Rights, FencedStore? Fence)? Sender { get; private set; }
 
-    /// <summary>Whether the call still waits for a slot.</summary>
+    /// <summary>Whether this transaction still waits for a commit group to admit it.</summary>
     public bool IsWaiting => called is { Task.IsCompleted: false } && !HasLeft;
 
-    /// <summary>The call's first key, as text for an error message.</summary>
+    /// <summary>The first key on which this transaction may conflict, as text for an error message.</summary>
     public string Subject => Keys is [{ } first, ..] ? KeyText.Of(first.Start) : "";
 
-    /// <summary>The time that is left of the call's timeout.</summary>
+    /// <summary>
+    /// How much longer this transaction may wait for other writers and retry, before its timeout is over.
+    /// </summary>
     public TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (loop.Timeout - Stopwatch.GetElapsedTime(Began)).Ticks));
 
-    /// <summary>Whether the call's timeout is over.</summary>
+    /// <summary>Whether the time in which this transaction may wait for other writers and retry is over.</summary>
     public bool IsSpent => Left == TimeSpan.Zero;
 
     private bool HasLeft { get; set; }
 
-    /// <summary>Sets <see cref="Sender"/> to the user and the fence with which the call is sent.</summary>
+    /// <summary>
+    /// Sets <see cref="Sender"/> to the user and the fence with which this transaction is sent, which decide with which
+    /// others it may commit together.
+    /// </summary>
     public void Identify()
     {
         // A job adds conditions and writes of its own, and retries by itself. An unknown user has no rights to share.
@@ -87,20 +98,28 @@ internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
         }
     }
 
-    /// <summary>Starts a new wait for a slot. The queue calls this under its lock.</summary>
+    /// <summary>
+    /// Starts a new wait of this transaction for a commit group to admit it. The <see cref="CommitQueue"/> calls this
+    /// under its lock.
+    /// </summary>
     public void BeginWait() => called = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
-    /// Ends the wait with a slot. The queue calls this under its lock, and only while <see cref="IsWaiting"/>.
+    /// Admits this waiting transaction to a commit group at the place <paramref name="slot"/>, so that its function
+    /// runs. The <see cref="CommitQueue"/> calls this under its lock, and only while <see cref="IsWaiting"/>.
     /// </summary>
     public void Give(GroupSlot slot) => called!.SetResult(slot);
 
     /// <summary>
-    /// Ends the wait with an error. The queue calls this under its lock, and only while <see cref="IsWaiting"/>.
+    /// Fails this transaction while it waits for a commit group. The <see cref="CommitQueue"/> calls this under its
+    /// lock, and only while <see cref="IsWaiting"/>.
     /// </summary>
     public void Fail(LoomException error) => called!.SetException(error);
 
-    /// <summary>Marks the call as ended. The queue calls this under its lock.</summary>
+    /// <summary>
+    /// Notes that the caller of this transaction no longer waits for a commit group. The <see cref="CommitQueue"/>
+    /// calls this under its lock.
+    /// </summary>
     /// <returns>The slot that the call was given last, which it may not have seen, or null.</returns>
     public GroupSlot? Leave()
     {
@@ -110,7 +129,7 @@ internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
 #pragma warning restore RS0030
     }
 
-    /// <summary>Waits until a group gives this call a slot.</summary>
+    /// <summary>Waits until a commit group admits this transaction, and returns its place in that group.</summary>
     /// <exception cref="LoomException">Conflict or Overloaded, if the timeout is over.</exception>
     public async ValueTask<GroupSlot> AwaitSlotAsync()
     {

@@ -30,8 +30,9 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
             : this;
 
     /// <summary>
-    /// Returns the pinned reader for the next page in a transaction, which sees the same own writes as the page that
-    /// returned the cursor. So a loop over pages never meets a record again that it has moved.
+    /// Returns the reader for the page after <paramref name="cursor"/> in a transaction. It sees the same writes of
+    /// that transaction as the page that returned the cursor, so a loop over pages never meets a record again that it
+    /// has moved.
     /// </summary>
     public Reader AsAt(string? cursor) =>
         cursor is not null && Transaction?.Cursors.GetValueOrDefault(cursor) is { } first
@@ -42,7 +43,8 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
             : this;
 
     /// <summary>
-    /// Remembers for <see cref="AsAt"/> which own writes this pinned reader sees, and returns the cursor.
+    /// Remembers for a paging cursor which of the transaction's own writes this reader sees, so that the next page sees
+    /// the same (<see cref="AsAt"/>). Returns the cursor.
     /// </summary>
     public string Note(string cursor)
     {
@@ -51,13 +53,15 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     }
 
     /// <summary>
-    /// Returns a copy of this pinned reader that sees only what is stored, and none of the transaction's own writes.
+    /// Returns a copy of this reader that sees only what is stored, and none of its transaction's own writes. Call it
+    /// on a reader from <c>Pinned</c>.
     /// </summary>
     public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
 
     /// <summary>
-    /// Returns the transaction's own writes to a range that this pinned reader sees at a revision. Call it after a
-    /// read, because a read waits until those writes are known.
+    /// Returns the transaction's uncommitted writes to a range that this reader sees, or none if <paramref name="at"/>
+    /// is not the transaction's revision. The reader must come from <c>Pinned</c>. Call this after a read, because a
+    /// read waits until those writes are known.
     /// </summary>
     public Operation[] OwnWritesAt(KeyRange range, Revision at)
     {
@@ -98,8 +102,8 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Transaction!.GetAsync(Store, key, At);
 
     /// <summary>
-    /// Reads a key for a caller that shows only its value to the function. Unlike other reads, it may see what an
-    /// earlier transaction of the same group has written, which has no revision yet (rule X4).
+    /// Reads a key in a transaction, for a caller that passes on its value but not its revision. Unlike other reads, it
+    /// may see the write of an earlier transaction that commits in the same group, which has no revision yet (rule X4).
     /// </summary>
     public ValueTask<KeyValue?> GetValueAsync(ReadOnlyMemory<byte> key) => Transaction!.GetValueAsync(Store, key, At);
 
@@ -149,8 +153,8 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     }
 
     /// <summary>
-    /// Reads like <see cref="GetManyAsync"/>, but returns only the first keys, and at least one, if the values do not
-    /// fit into one step of <see cref="Scan"/>. A transaction reads them all.
+    /// Reads like <see cref="GetManyAsync"/>, but returns only the first keys, and at least one, if the values are too
+    /// large for one page of a <see cref="Scan"/>. A transaction reads them all.
     /// </summary>
     public async ValueTask<KeyValue?[]> GetFirstAsync(byte[][] keys, Revision at, CancellationToken ct)
     {

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Store.Records;
 
-/// <summary>Reads a range of any size, in steps of bounded memory.</summary>
+/// <summary>Reads a range of keys of any size, in pages of bounded memory. The code calls each page a step.</summary>
 internal static class Scan
 {
     public const int MaxStepBytes = 8 << 20;
@@ -10,7 +10,7 @@ internal static class Scan
     // A caller may stop after a few records, so steps begin small. They grow, because each may be a request.
     private const int MaxStepKeys = 16_384;
 
-    /// <summary>Streams all keys and values of a range, one step after the other.</summary>
+    /// <summary>Streams all keys and values of a range, and reads them page by page.</summary>
     /// <param name="reader">The store, or a transaction.</param>
     /// <param name="query">The range. Its limit is the size of the first step. If it names no revision, each step reads
     /// the newest.</param>
@@ -36,7 +36,10 @@ internal static class Scan
         }
     }
 
-    /// <summary>Returns the query of the next step, or null if this step was the last one.</summary>
+    /// <summary>
+    /// Returns the query for the page of keys that follows the page <paramref name="step"/>, or null if that page was
+    /// the last one.
+    /// </summary>
     public static RangeQuery? After(RangeQuery query, RangeResult step) =>
         !step.HasMore
             ? null
@@ -51,8 +54,8 @@ internal static class Scan
         isDescending ? range with { End = key } : range with { Start = (byte[])[.. key.Span, 0] };
 
     /// <summary>
-    /// Reads one step of a range, and the <paramref name="others"/> with it, all at one revision. If the values are too
-    /// large for a step, it retries with fewer keys.
+    /// Reads one page of a range, and the queries in <paramref name="others"/> with it, all at one revision. If the
+    /// values are too large for a page, it retries with fewer keys.
     /// </summary>
     public static async ValueTask<RangeResult[]> StepAsync(
         Reader reader,

@@ -23,9 +23,9 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
     public Revision At { get; init; }
 
     /// <summary>
-    /// The consistency of the first step, which decides the revision of all steps. Under a read lease, a read waits
-    /// only for writes to its own keys (rule G7), so a linearizable first step names all keys that later steps may
-    /// read.
+    /// The consistency for the query's first page, which decides the revision of all pages. Under a read lease, a read
+    /// waits only for writes to its own keys (rule G7), so a linearizable first page names all keys that later pages
+    /// may read.
     /// </summary>
     public ReadConsistency FirstStepConsistency
     {
@@ -47,7 +47,7 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
     private KeyRange[] Scope =>
         Index is null ? [Range] : [Range, Map.Indexes.Keys.Records, Map.Indexes.Keys.IndexStates];
 
-    /// <summary>Returns the query of the first step, which reads at most this many keys.</summary>
+    /// <summary>Returns the range read for the first page of this query, which reads at most this many keys.</summary>
     public RangeQuery Query(int keys) =>
         new(Range)
         {

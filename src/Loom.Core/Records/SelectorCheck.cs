@@ -51,7 +51,8 @@ internal sealed class SelectorCheck(ILoomStore store, MapIndexes map)
     }
 
     /// <summary>
-    /// Returns the check that is running, or starts a new one. All callers that arrive during a check share it.
+    /// Returns the running comparison of the map's first records with their index entries, or starts a new one. Its
+    /// result is an index that differs, or null. All callers that arrive during a comparison share it.
     /// </summary>
     private Task<IndexLayout?> Shared()
     {

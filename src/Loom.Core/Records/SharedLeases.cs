@@ -64,8 +64,8 @@ internal sealed class SharedLeases
     }
 
     /// <summary>
-    /// Returns the set of leases from which one try of a write chooses. The last try shares no lease with other writes,
-    /// because their keys could come and go before it arrives, and so end that lease too.
+    /// Returns the set of shared leases from which one try of a put with a time to live chooses. The last try shares no
+    /// lease with other writes, because their keys could come and go before it arrives, and so end that lease too.
     /// </summary>
     /// <param name="store">The store of the write.</param>
     /// <param name="lostLeases">How many earlier tries of this write have found their lease gone.</param>
@@ -73,8 +73,9 @@ internal sealed class SharedLeases
         lostLeases < MaxTries - 1 ? OfUsers.Of(store) : new SharedLeases();
 
     /// <summary>
-    /// Returns the lease for one put, and grants a new one if no known lease fits. With <paramref name="traits"/>, a
-    /// job worker lets the lease use the reserve of leases.
+    /// Returns the lease for one put with a time to live, and grants a new one if no shared lease ends at the right
+    /// time. With <paramref name="traits"/>, a job worker may get a lease even when the cluster has no room for
+    /// ordinary ones.
     /// </summary>
     public async ValueTask<LeaseId> TakeAsync(
         ILoomStore store,

@@ -13,13 +13,16 @@ namespace Loom.Store.Records;
 /// </remarks>
 internal static class Updates
 {
-    /// <summary>The basis of a write that is an update of whatever is stored.</summary>
+    /// <summary>
+    /// The value to pass in place of the revision on which a write is based, if the write updates whichever revision is
+    /// stored.
+    /// </summary>
     public const long AnyRevision = -1;
 
     /// <summary>
-    /// Returns whether a write with this basis is an update of <paramref name="old"/>, and so keeps the members that
-    /// its type does not know. A blind put, whose basis is 0, is not. Nor is a write that is based on another revision,
-    /// whose own condition will fail.
+    /// Returns whether a write that has read the revision <paramref name="basis"/> is an update of
+    /// <paramref name="old"/>, and so keeps the stored members that its type does not know. A blind put, whose basis is
+    /// 0, is not. Nor is a write that is based on another revision, whose own condition will fail.
     /// </summary>
     public static bool Continues(long basis, [NotNullWhen(true)] KeyValue? old) =>
         old is { ModRevision.Number: var revision }
@@ -27,9 +30,9 @@ internal static class Updates
         && (basis == AnyRevision || basis == revision || revision == OwnWrites.Uncommitted);
 
     /// <summary>
-    /// Returns whether a put that names no lease keeps the lease of the stored key. An update does, because otherwise a
-    /// session would never expire. The put does not name that lease, because a user would then need rights to all keys
-    /// that share it.
+    /// Returns whether a put that names no lease, and has read the revision <paramref name="basis"/>, keeps the lease
+    /// of the stored key. An update does, because otherwise a key with a time to live would never expire. The put does
+    /// not name that lease, because a user would then need rights to all keys that share it.
     /// </summary>
     public static bool KeepsLease(long basis, KeyValue? old) => Continues(basis, old) && old.Lease != LeaseId.None;
 

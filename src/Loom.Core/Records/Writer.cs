@@ -24,8 +24,8 @@ internal readonly record struct Writer(ILoomKeys Keys)
 
     /// <summary>
     /// Throws if the caller is a transaction's function, which must write through its transaction. The store checks
-    /// that too. But a write that first waits for a lease or a turn may reach the store only after the function has
-    /// returned.
+    /// that too. But a write that first waits for a lease or for other writers may reach the store only after the
+    /// function has returned.
     /// </summary>
     public void ThrowIfInTransaction() => TransactionReads.ThrowIfInside(Store);
 }

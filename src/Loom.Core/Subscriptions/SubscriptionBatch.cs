@@ -12,9 +12,9 @@ public sealed record SubscriptionBatch<TKey, TValue> : ILoomResult
     public required IReadOnlyList<LoomChange<TKey, TValue>> Changes { get; init; }
 
     /// <summary>
-    /// A text of at most 40 ASCII characters that names this batch in this history of the store. Store it in the target
-    /// together with the changes, and return it from <c>GetPositionAsync</c>. Positions can only be compared for
-    /// equality.
+    /// A text of at most 40 ASCII characters that identifies this batch of a subscription, also across a restore of the
+    /// store. Store it in your target system together with the changes, and return it from <c>GetPositionAsync</c>.
+    /// Positions can only be compared for equality.
     /// </summary>
     public required string Position { get; init; }
 
@@ -31,13 +31,14 @@ public sealed record SubscriptionBatch<TKey, TValue> : ILoomResult
     public required Revision Revision { get; init; }
 
     /// <summary>
-    /// Why a copy is made, as a sentence for a log: the subscription is new, the cluster was restored, and so on. It is
-    /// set in all batches of a copy, and null in those with later changes.
+    /// Why the subscription is delivering a full copy of the map, as a sentence for a log: it is new, the cluster was
+    /// restored, and so on. It is set in all batches of a copy, and null in those with later changes.
     /// </summary>
     public string? CopyReason { get; init; }
 
     /// <summary>
-    /// Whether this batch completes a copy. It may have no changes. A row that the copy has not put is stale.
+    /// Whether this batch completes a full copy of the map. It may have no changes. A row in your target system that
+    /// the copy has not put is stale.
     /// </summary>
     public bool EndsCopy { get; init; }
 }

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Subscriptions;
 
 /// <summary>
-/// Keeps the state of a subscription during one term: it decides where to continue, records each step, and decides when
-/// to save.
+/// Keeps a subscription's progress while this process is elected to run it: it decides where to continue, records each
+/// batch that is delivered, and decides when to save that in the store.
 /// </summary>
 /// <remarks>
 /// The target and the store share no transaction, so a crash may come between their writes. Therefore each batch is
@@ -35,7 +35,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     private DateTimeOffset Now => process.Store.Time.GetUtcNow();
 
     /// <summary>
-    /// Reads what the last term has left. A subscription that cannot continue from there gets a new copy.
+    /// Reads the subscription's saved progress from the store. If it cannot continue from there, it starts over with a
+    /// full copy of the map.
     /// </summary>
     public async Task LoadAsync(CancellationToken ct)
     {
@@ -59,7 +60,10 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         }
     }
 
-    /// <summary>Compares the position of the target with the stored ones, and decides where to continue.</summary>
+    /// <summary>
+    /// Compares the last batch that the subscriber's system has applied (<paramref name="target"/>) with the saved
+    /// progress. The subscription continues from that batch, or else starts over with a full copy of the map.
+    /// </summary>
     public async Task ReconcileAsync(string? target, CancellationToken ct)
     {
         bool isKept = target != LoomSubscription.PositionNotKept;
@@ -78,7 +82,10 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         }
     }
 
-    /// <summary>Gives up the present progress, so that the next batch starts a copy of the newest revision.</summary>
+    /// <summary>
+    /// Gives up the subscription's progress, so that its next batch starts a full copy of the map at the newest
+    /// revision.
+    /// </summary>
     public async Task StartCopyAsync(string reason, CancellationToken ct)
     {
         StartCopy(reason, await process.Store.ReadBarrierAsync(ct).ConfigureAwait(false));
@@ -102,7 +109,10 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         );
     }
 
-    /// <summary>Notes that the change of this revision is the oldest one that waits for the target.</summary>
+    /// <summary>
+    /// Notes the revision of the oldest change that the subscriber has not got yet, to record since when the
+    /// subscription lags.
+    /// </summary>
     public void FallBehind(Revision oldest)
     {
         marks.RemoveAll(mark => mark.Revision < oldest.Number);
@@ -110,7 +120,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     }
 
     /// <summary>
-    /// Saves the next batch as offered, together with the success of the one before. Returns its position.
+    /// Saves that the subscriber is about to get a batch, together with the success of the batch before. Returns the
+    /// text by which the subscriber will identify the new batch.
     /// </summary>
     public async Task<string> OfferAsync(SubscriptionProgress next)
     {
@@ -125,16 +136,21 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         return position;
     }
 
-    /// <summary>Notes that the target has applied the offered batch. The next save stores that.</summary>
+    /// <summary>
+    /// Notes that the subscriber has applied the batch that it was given last. The next save of the subscription's
+    /// state stores that.
+    /// </summary>
     public void Confirm() => state = state with { Done = state.Offered!, Offered = null, Error = null };
 
-    /// <summary>Notes that the map has had no change for the target through this revision.</summary>
+    /// <summary>
+    /// Moves the subscription's progress up to a revision, through which its map has had no change to deliver.
+    /// </summary>
     public void Pass(Revision through) =>
         state = state with { Done = Done with { Revision = Math.Max(Done.Revision, through.Number) } };
 
     /// <summary>
-    /// Notes that no change is waiting. It saves the state if more than the revision has changed, and mere progress
-    /// only now and then.
+    /// Notes that the subscription has delivered all changes. It saves the state if more than the revision has changed,
+    /// and a newer revision alone only now and then.
     /// </summary>
     public Task RestAsync()
     {
@@ -149,8 +165,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     }
 
     /// <summary>
-    /// Saves what the term has reached, and the error that ends it. If the save fails, the next term finds the position
-    /// by itself.
+    /// Saves the subscription's progress when this process stops running it, with the error that has stopped it, if
+    /// any. If the save fails, the next leader finds the position by itself.
     /// </summary>
     public async Task CloseAsync(Exception? error)
     {
@@ -188,8 +204,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         };
 
     /// <summary>
-    /// Writes the state under the fence. A stop of the host does not cancel the write, so that a batch that has just
-    /// succeeded is not delivered again.
+    /// Writes the subscription's state to the store, but only if this process is still its leader. A stop of the host
+    /// does not cancel the write, so that a batch that has just succeeded is not delivered again.
     /// </summary>
     private async Task SaveAsync()
     {

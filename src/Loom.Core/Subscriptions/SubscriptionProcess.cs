@@ -3,10 +3,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Subscriptions;
 
-/// <summary>Provides an instance of the application's class for as long as <paramref name="use"/> runs.</summary>
+/// <summary>
+/// Provides an instance of the application's subscription class for as long as <paramref name="use"/> runs.
+/// </summary>
 internal delegate Task WithHandler(Func<LoomSubscription, Task> use);
 
-/// <summary>What the terms of one subscription in this process share.</summary>
+/// <summary>
+/// The settings and the state of one subscription in this process, which last however often the process is elected to
+/// run it.
+/// </summary>
 internal sealed record SubscriptionProcess(
     ILoomStore Store,
     SubscriptionKeys Keys,
@@ -16,8 +21,9 @@ internal sealed record SubscriptionProcess(
 )
 {
     /// <summary>
-    /// The history in which this process has last made a copy, or else the one in which it started. If that has ended,
-    /// the process knows that the cluster has lost writes, even if the target keeps no position.
+    /// The store's history of revisions in which this process last copied the map for the subscription, or else in
+    /// which it started. If that has ended, as after a restore, the process knows that the cluster has lost writes,
+    /// even if the subscriber keeps no position.
     /// </summary>
     public StoreHistory History { get; set; } = Store.History;
 }

@@ -3,19 +3,19 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Store.Subscriptions;
 
-/// <summary>How far a target has come after one batch.</summary>
+/// <summary>How far a subscription has brought the system that it keeps up to date, after one batch.</summary>
 /// <param name="Revision">All changes through this revision are delivered. During a copy, the revision that is
 /// copied.</param>
 /// <param name="Position">What the target holds then. Each batch has a random one, so no other history repeats
 /// it.</param>
 internal sealed record SubscriptionProgress(long Revision, string? Position)
 {
-    /// <summary>Why the copy is made. It is null once the copy has ended.</summary>
+    /// <summary>Why the subscription is making a full copy of its map. It is null once that copy has ended.</summary>
     public string? CopyReason { get; init; }
 
     /// <summary>
-    /// The last key that the copy has delivered. It is empty before the first key, and null until the target is told of
-    /// the copy.
+    /// The last key that the subscription's full copy of the map has delivered. It is empty before the first key, and
+    /// null until the subscriber is told of the copy.
     /// </summary>
     public byte[]? CopiedThrough { get; init; }
 }
@@ -35,21 +35,24 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     /// <summary>A running subscription writes its state about this often, even if the whole store is idle.</summary>
     public static readonly TimeSpan Heartbeat = TimeSpan.FromHours(1);
 
-    /// <summary>The progress after the batch that the target is handling, or null if there is none.</summary>
+    /// <summary>
+    /// The progress that the subscription will have once the subscriber confirms the batch that it is handling, or null
+    /// if there is no such batch.
+    /// </summary>
     public SubscriptionProgress? Offered { get; init; }
 
     public DateTimeOffset SavedAt { get; init; }
 
     /// <summary>
-    /// A time since which the oldest unhandled change has been waiting, or longer. It is null if no such change was
-    /// known at the save.
+    /// Since when, or since before when, the oldest change has been waiting that the subscription has not delivered. It
+    /// is null if no such change was known when this state was saved.
     /// </summary>
     public DateTimeOffset? BehindSince { get; init; }
 
     /// <summary>How long the store keeps history for the subscription, from its options.</summary>
     public TimeSpan MaxLag { get; init; }
 
-    /// <summary>What has ended the last term, or null if a batch has succeeded since.</summary>
+    /// <summary>The error that last stopped the subscription, or null if a batch has succeeded since.</summary>
     public string? Error { get; init; }
 
     /// <summary>
@@ -74,8 +77,9 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, SubscriptionJson.Default.SubscriptionState);
 
     /// <summary>
-    /// Returns whether automatic compaction still keeps history for this subscription. A quiet one may have run for two
-    /// heartbeats after its last save, so that time is added. A new copy gets the whole time again.
+    /// Returns whether automatic compaction still keeps the old revisions that this subscription needs, because it lags
+    /// by less than <see cref="MaxLag"/>. An idle subscription may have run for twice <see cref="Heartbeat"/> after its
+    /// last save, so that time is added. A new full copy of the map gets the whole time again.
     /// </summary>
     public bool HoldsHistory(DateTimeOffset now)
     {

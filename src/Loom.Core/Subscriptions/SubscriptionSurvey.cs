@@ -1,6 +1,8 @@
 namespace Loom.Store.Subscriptions;
 
-/// <summary>A subscription as one replica sees it. It travels to the doctor as JSON.</summary>
+/// <summary>
+/// The state and the lag of a subscription, as one replica sees them. It is sent to <c>loom doctor</c> as JSON.
+/// </summary>
 internal sealed record SubscriptionReport
 {
     /// <summary>The lag in seconds at which a subscription is worth a warning.</summary>
@@ -9,7 +11,9 @@ internal sealed record SubscriptionReport
     /// <summary>The map and the subscription, such as <c>orders/sql</c>.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>The revision from which on the subscription needs the history.</summary>
+    /// <summary>
+    /// The oldest revision that the subscription still needs, and that compaction should therefore keep.
+    /// </summary>
     public long Revision { get; set; }
 
     public bool HoldsHistory { get; set; }
@@ -29,13 +33,13 @@ internal sealed record SubscriptionReport
 }
 
 /// <summary>
-/// Finds the subscriptions in a replica, for the compaction, the metrics and the doctor. Its work is bounded.
+/// Finds the subscriptions in a replica, for the compaction, the metrics and <c>loom doctor</c>. Its work is bounded.
 /// </summary>
 internal static class SubscriptionSurvey
 {
     /// <summary>
-    /// The maximum number of subscriptions that are found. Further ones, in the order of their names, still work, but
-    /// hold no history and are not reported.
+    /// The maximum number of subscriptions that a replica looks at. Further ones, in the order of their names, still
+    /// work, but compaction keeps no old revisions for them, and they are not reported.
     /// </summary>
     public const int MaxSubscriptions = 1000;
 

@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Subscriptions;
 
 /// <summary>
-/// Feeds the target while this process is elected: first what is left of the copy, then the changes. Any error ends the
-/// term, and the next term, here or in another process, continues from the stored state.
+/// Runs a subscription while this process is elected to do so. It delivers what is left of the initial copy of the map,
+/// and then the changes. Any error ends this leadership, and the next leader, here or in another process, continues
+/// from the stored state.
 /// </summary>
 internal sealed class SubscriptionTerm<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
@@ -61,7 +62,8 @@ internal sealed class SubscriptionTerm<
     }
 
     /// <summary>
-    /// Delivers the next batch of the copy. All its pages show one revision, also if several terms read them.
+    /// Delivers the next page of a full copy of the map to the subscriber. All pages show one revision, also if the
+    /// leader changes between them.
     /// </summary>
     private async Task CopyPageAsync(CancellationToken ct)
     {
@@ -102,7 +104,10 @@ internal sealed class SubscriptionTerm<
         await DeliverAsync(await ReadAsync(puts, ct).ConfigureAwait(false), next, ct).ConfigureAwait(false);
     }
 
-    /// <summary>Delivers changes. It returns only if a new copy must begin.</summary>
+    /// <summary>
+    /// Watches the map, and delivers its changes to the subscriber. It returns only if the subscription must start over
+    /// with a full copy of the map.
+    /// </summary>
     private async Task FollowAsync(CancellationToken ct)
     {
         ChangeFeed feed = new(map.Store, records, new Revision(ledger.Done.Revision).Next, ct);
@@ -134,8 +139,8 @@ internal sealed class SubscriptionTerm<
     }
 
     /// <summary>
-    /// Waits for the next events. It returns null if the watch cannot deliver them, and a copy was started in their
-    /// place.
+    /// Waits for the next changes of the subscribed map. It returns null if the watch cannot deliver them, and a full
+    /// copy of the map was started in their place.
     /// </summary>
     private async Task<WatchBatch?> TakeAsync(ChangeFeed feed, CancellationToken ct)
     {
@@ -168,8 +173,8 @@ internal sealed class SubscriptionTerm<
     }
 
     /// <summary>
-    /// Gives one batch to the target. The fenced write before it proves that this process still leads, and that the
-    /// changes belong to the history in which the position is stored.
+    /// Passes one batch of changes to the subscriber. A fenced write before that proves that this process still leads
+    /// the subscription, and that the changes belong to the <c>StoreHistory</c> in which its progress is stored.
     /// </summary>
     private Task DeliverAsync(
         List<LoomChange<TKey, TValue>> changes,

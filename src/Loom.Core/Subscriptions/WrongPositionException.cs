@@ -1,4 +1,7 @@
 namespace Loom.Store.Subscriptions;
 
-/// <summary>The target of a subscription does not have the position of the batch that it has confirmed last.</summary>
+/// <summary>
+/// Thrown if the system that a subscription keeps up to date reports another last batch than the one that it has
+/// confirmed.
+/// </summary>
 internal sealed class WrongPositionException(string message) : InvalidOperationException(message);

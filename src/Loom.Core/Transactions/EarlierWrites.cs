@@ -18,16 +18,23 @@ internal sealed class EarlierWrites
     private readonly HashSet<KeyRange> writtenKeys = [];
     private readonly List<KeyRange> writtenRanges = [];
 
-    /// <summary>The revision at which all functions of the group read the store. It is 0 until one has read.</summary>
+    /// <summary>
+    /// The revision at which all transactions of the commit group read the store. It is 0 until one has read.
+    /// </summary>
     public long Revision { get; private set; }
 
-    /// <summary>Whether the group has no transaction yet.</summary>
+    /// <summary>Whether no transaction has joined the commit group yet.</summary>
     public bool IsEmpty { get; private set; } = true;
 
-    /// <summary>The total size of the keys and values that the group will send, in bytes.</summary>
+    /// <summary>
+    /// The total size of the keys and values in the transactions that will commit together, in bytes.
+    /// </summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Adds a transaction whose function has read at <paramref name="revision"/>.</summary>
+    /// <summary>
+    /// Records the writes of a transaction that joins the commit group, so that later ones can read them.
+    /// <paramref name="revision"/> is the revision at which it has read the store.
+    /// </summary>
     public void Add(Transaction transaction, long revision)
     {
         IsEmpty = false;
@@ -43,14 +50,14 @@ internal sealed class EarlierWrites
     }
 
     /// <summary>
-    /// Returns whether the group knows the new value of a key. If the group has deleted the key, the result is true and
-    /// <paramref name="pair"/> is null.
+    /// Returns whether an earlier transaction of the commit group has left a known value in a key. If it has deleted
+    /// the key, the result is true and <paramref name="pair"/> is null.
     /// </summary>
     public bool TryGet(KeyRange key, out KeyValue? pair) => known.TryGetValue(key, out pair);
 
     /// <summary>
-    /// Returns whether reading this range from the store would miss a write of the group, or something that the store
-    /// will derive from such a write.
+    /// Returns whether reading this range from the store would miss an uncommitted write of the commit group, or an
+    /// index entry that the store will derive from such a write.
     /// </summary>
     public bool Affects(KeyRange read)
     {
@@ -87,8 +94,8 @@ internal sealed class EarlierWrites
     }
 
     /// <summary>
-    /// Records the write of one key. Later functions get the new value only if a function of the group has read the
-    /// key. Otherwise the store has never checked that the group's user may read it.
+    /// Records the uncommitted write of one key. Later transactions of the commit group get the new value only if one
+    /// of the group has read the key. Otherwise the store has never checked that the group's user may read it.
     /// </summary>
     private void Note(KeyRange key, KeyValue? pair, bool wasRead)
     {

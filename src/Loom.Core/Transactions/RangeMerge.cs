@@ -9,10 +9,16 @@ namespace Loom.Store.Transactions;
 /// <param name="writes">The earlier writes of the function to the range.</param>
 internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
 {
-    /// <summary>Whether the store can count the range by itself, so that no key needs to be fetched.</summary>
+    /// <summary>
+    /// Whether the query only counts keys and the transaction has not written to its range, so that the store can count
+    /// and no key needs to be fetched.
+    /// </summary>
     private bool OnlyCounts => query is { CountOnly: true, Range.IsSingle: false } && writes.Length == 0;
 
-    /// <summary>Returns the query to send to the store.</summary>
+    /// <summary>
+    /// Returns the query to send to the store for a transaction's range read. Its limit leaves room for the keys that
+    /// the transaction has deleted.
+    /// </summary>
     public RangeQuery ToFetch()
     {
         if (OnlyCounts)
@@ -42,7 +48,10 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
     /// <summary>Returns the number of stored keys in the range that <see cref="Seen"/> returns.</summary>
     public long CountSeen(RangeResult stored) => OnlyCounts ? stored.TotalCount : stored.KeyValues.Count;
 
-    /// <summary>Returns the part of the range that the fetch has covered. A limit may have ended it early.</summary>
+    /// <summary>
+    /// Returns the part of the queried range that the store's response covers. A limit may have ended the response
+    /// early.
+    /// </summary>
     public KeyRange Seen(RangeResult stored)
     {
         if (!stored.HasMore)
@@ -62,7 +71,10 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
             };
     }
 
-    /// <summary>Returns the result that the function gets: the fetched keys with its own writes applied.</summary>
+    /// <summary>
+    /// Returns the result of a range read as the transaction sees it: the keys in <paramref name="stored"/>, with the
+    /// transaction's own writes applied.
+    /// </summary>
     public RangeResult ResultOf(RangeResult stored, long revision)
     {
         if (OnlyCounts)

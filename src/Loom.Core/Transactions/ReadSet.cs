@@ -32,12 +32,12 @@ internal sealed class ReadSet
     private List<KeyRange>? covering;
     private long keptBytes;
 
-    /// <summary>The number of conditions.</summary>
+    /// <summary>The number of conditions with which the commit checks the transaction's reads.</summary>
     public int Count => conditions.Count;
 
     public List<Compare> Conditions => conditions;
 
-    /// <summary>Returns the mod revision that a key had when the run read it.</summary>
+    /// <summary>Returns the mod revision that a key had when the transaction read it.</summary>
     /// <returns>The revision, 0 if the key was absent, or -1 if the run has not read it or it is not a single
     /// key.</returns>
     public long RevisionOf(KeyRange key)
@@ -55,7 +55,7 @@ internal sealed class ReadSet
         return conditions is [{ } only] && only.Range == key ? only.Number : -1;
     }
 
-    /// <summary>Returns whether the run has read this key and found it attached to a lease.</summary>
+    /// <summary>Returns whether the transaction has read this key and found it attached to a lease.</summary>
     public bool HadLease(KeyRange key) => leased?.Contains(key) == true;
 
     /// <summary>Returns the result of an earlier read of this key from the cache.</summary>
@@ -90,7 +90,9 @@ internal sealed class ReadSet
         }
     }
 
-    /// <summary>Adds the conditions that protect one read.</summary>
+    /// <summary>
+    /// Adds the conditions that make the transaction's commit fail if the result of one read has changed.
+    /// </summary>
     /// <param name="range">The keys that the read has covered, whether they exist or not.</param>
     /// <param name="pairs">The keys and values that the read has returned. A count returns none.</param>
     /// <param name="count">How many keys the range had.</param>
@@ -132,7 +134,10 @@ internal sealed class ReadSet
     /// </summary>
     public void Cover(KeyRange range) => (covering ??= []).Add(range);
 
-    /// <summary>Returns whether a key lies in a range that was passed to <see cref="Cover"/>.</summary>
+    /// <summary>
+    /// Returns whether a key lies in a range that the commit already checks as a whole (<see cref="Cover"/>), so that a
+    /// read of it needs no condition of its own.
+    /// </summary>
     public bool Covers(ReadOnlyMemory<byte> key) => covering?.Exists(range => range.Contains(key.Span)) == true;
 
     private void AddKey(KeyRange key, long modRevision)

@@ -17,8 +17,9 @@ internal static class TransactionErrors
         );
 
     /// <summary>
-    /// Creates the error that aborts a run whose read must wait for the earlier transactions of its group. Only a
-    /// function that catches all exceptions sees it. The caller never does, because the function runs again.
+    /// Creates the error that aborts a transaction's function when one of its reads must wait until earlier
+    /// transactions of this process have committed. Only a function that catches all exceptions sees it. The caller
+    /// never does, because the function runs again.
     /// </summary>
     public static LoomException NeedsEarlierCommit() =>
         new(

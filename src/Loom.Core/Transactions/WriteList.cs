@@ -10,7 +10,9 @@ namespace Loom.Store.Transactions;
 /// </remarks>
 internal sealed class WriteList
 {
-    /// <summary>Up to this many writes, a linear search is cheaper than the table.</summary>
+    /// <summary>
+    /// Up to this many writes in a transaction, a linear search for those of a key is cheaper than a hash table.
+    /// </summary>
     private const int MaxWritesWithoutTable = 16;
 
     private static readonly NestedOperation Unplanned = new(new Transaction([], [], []));
@@ -83,7 +85,10 @@ internal sealed class WriteList
     private Operation[] At(IEnumerable<int> positions, int count) =>
         [.. positions.Where(position => position < count).Order().Select(position => all[position])];
 
-    /// <summary>Enters the write at a position into the table, if the table exists.</summary>
+    /// <summary>
+    /// Adds the transaction's write at a position to the hash table that finds writes by their key, if that table
+    /// exists.
+    /// </summary>
     private void Note(int position)
     {
         if (ofKeys is null || ReferenceEquals(all[position], Unplanned))

@@ -20,7 +20,8 @@ internal static class Collections
     private static readonly object NoKey = new();
 
     /// <summary>
-    /// Returns whether a copy of another class is acceptable, as a list is for an array behind <c>IReadOnlyList</c>.
+    /// Returns whether a collection may be deserialized as another class than it had, as an array behind
+    /// <c>IReadOnlyList</c> may become a list.
     /// </summary>
     public static bool AreInterchangeable(Type declared, object put, object read) =>
         declared.IsInterface

@@ -10,7 +10,10 @@ namespace Loom.Store.Values;
 [RequiresUnreferencedCode(StateContract.Reflects)]
 internal sealed class Constructors
 {
-    /// <summary>The constructors that the application calls: the marked one, else the public ones, else all.</summary>
+    /// <summary>
+    /// The constructors with parameters that the application normally calls: the one with <c>[JsonConstructor]</c>, or
+    /// else the public ones, or else all.
+    /// </summary>
     private readonly ConstructorInfo[] usual;
 
     public Constructors(Type type)
@@ -36,10 +39,13 @@ internal sealed class Constructors
         );
     }
 
-    /// <summary>The constructor with parameters that the application wants each read to run, or null.</summary>
+    /// <summary>
+    /// The constructor with parameters that has <c>[JsonConstructor]</c>, and so runs whenever the type is
+    /// deserialized. It is null if there is none.
+    /// </summary>
     public ConstructorInfo? Marked { get; }
 
-    /// <summary>Whether a read begins with a parameterless constructor, which may be private.</summary>
+    /// <summary>Whether deserializing the type starts with a parameterless constructor, which may be private.</summary>
     public bool HasParameterless { get; }
 
     /// <summary>The constructor whose parameters fit the fields best, or null if none has parameters.</summary>
@@ -58,7 +64,8 @@ internal sealed class Constructors
     }
 
     /// <summary>
-    /// Returns whether every usual constructor requires a value for this field. An option of F# can always be left out.
+    /// Returns whether every constructor that the application normally calls has a required parameter for this field.
+    /// An option of F# can always be left out.
     /// </summary>
     public bool Require(StateField field) =>
         !HasParameterless

@@ -22,10 +22,15 @@ internal sealed class Initializers
 
     private readonly DynamicMethod method;
 
-    /// <summary>The names of the fields and setters that the bodies which are left out would assign.</summary>
+    /// <summary>
+    /// The names of the fields and setters that the constructors' bodies would assign. Those bodies do not run, because
+    /// only the field initializers do.
+    /// </summary>
     private readonly HashSet<string> assignedInBody = [];
 
-    /// <summary>Copies the initializers out of a constructor.</summary>
+    /// <summary>
+    /// Copies the IL code of the field initializers out of a constructor, so that they can run without its body.
+    /// </summary>
     /// <param name="constructor">A constructor of a class.</param>
     /// <exception cref="NotSupportedException">The initializers cannot be separated from the body.</exception>
     public Initializers(ConstructorInfo constructor)
@@ -84,7 +89,9 @@ internal sealed class Initializers
     public void Run(object target, object?[] arguments) =>
         method.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [target, .. arguments], null);
 
-    /// <summary>Whether a body that is left out assigns a field.</summary>
+    /// <summary>
+    /// Returns whether a field is assigned in a constructor's body, which does not run with the field initializers.
+    /// </summary>
     public bool IsAssignedInBody(StateField field) =>
         assignedInBody.Contains(field.Field.Name) || assignedInBody.Contains($"set_{field.Property?.Name}");
 
@@ -93,7 +100,10 @@ internal sealed class Initializers
             $"Loom cannot run the initializers of {TypeFacts.NameOf(type)} without its constructor. {ObjectBuilder.Fix}"
         );
 
-    /// <summary>The instructions that name a member, a type or a string, each with the offset of its token.</summary>
+    /// <summary>
+    /// Returns the IL instructions of a method that name a member, a type or a string, each with the offset of its
+    /// metadata token.
+    /// </summary>
     private static IEnumerable<(OpCode Operation, int Operand)> InstructionsWithTokens(byte[] code)
     {
         int offset = 0;
@@ -136,8 +146,9 @@ internal sealed class Initializers
         };
 
     /// <summary>
-    /// Returns what to call in place of a chained constructor: its initializers alone. A parameterless constructor runs
-    /// whole, as it does on each read of a class that has one.
+    /// Returns the method to call in place of a <c>base(...)</c> or <c>this(...)</c> constructor, which runs only that
+    /// constructor's field initializers. A parameterless constructor runs whole, as it does whenever a class that has
+    /// one is deserialized.
     /// </summary>
     private MethodBase WithoutBody(ConstructorInfo next)
     {

@@ -28,8 +28,9 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
         readAs.Options.TryGetTypeInfo(type, out JsonTypeInfo? info) && info.Kind == JsonTypeInfoKind.None;
 
     /// <summary>
-    /// Returns whether a value is plain, and so needs no test. Bytes with U+FFFD are always tested, because the writer
-    /// puts that character in the place of half a surrogate pair.
+    /// Returns whether a value is so simple that its JSON need not be read back and compared
+    /// (<see cref="PlainValues"/>). Bytes with U+FFFD are always read back, because the writer puts that character in
+    /// the place of half a surrogate pair.
     /// </summary>
     public override bool IsCertain(object value, byte[] bytes) =>
         isPlain is not null
@@ -37,7 +38,10 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
         && bytes.AsSpan().IndexOf("\\uFFFD"u8) < 0
         && bytes.AsSpan().IndexOf("\uFFFD"u8) < 0;
 
-    /// <summary>Reads JSON, and leaves nothing behind on this thread if that fails.</summary>
+    /// <summary>
+    /// Deserializes JSON. If that fails, it clears the members that <see cref="ReadMembers"/> has collected on this
+    /// thread.
+    /// </summary>
     public static object? Read(ReadOnlySpan<byte> json, JsonTypeInfo type)
     {
         try

@@ -13,14 +13,18 @@ namespace Loom.Store.Values;
 [RequiresUnreferencedCode(StateContract.Reflects), RequiresDynamicCode(StateContract.Reflects)]
 internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadOnlyList<StoredMember> members)
 {
-    /// <summary>The advice for a class whose defaults Loom cannot find.</summary>
+    /// <summary>
+    /// The advice in the error message for a class whose default field values Loom cannot find out when it deserializes
+    /// one.
+    /// </summary>
     public const string Fix = "Give the class a parameterless constructor that sets its defaults. It may be private.";
 
     private readonly StateField[] fields = StateField.Of(type);
     private readonly bool hasSetters = members.Any(member => member is { State: null, Set: not null });
 
     /// <summary>
-    /// Whether a read of the type needs this builder at all. If not, the serializer sets each field as it reads it.
+    /// Whether deserializing the type needs this builder, to run a constructor or a setter, or to give missing fields
+    /// their defaults. If not, the serializer sets each field as it reads it.
     /// </summary>
     public bool IsNeeded =>
         constructors.Marked is not null
@@ -111,8 +115,8 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
     }
 
     /// <summary>
-    /// Finishes an object whose JSON lacks fields. The application's code runs before the stored fields are set for
-    /// good, so that it cannot change them.
+    /// Sets the fields of a deserialized object whose JSON lacks some of them, and gives those their defaults. The
+    /// application's code runs before the stored fields are set for good, so that it cannot change them.
     /// </summary>
     private void FinishWithDefaults(object target, Dictionary<StoredMember, object?> values)
     {
@@ -149,7 +153,8 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
     }
 
     /// <summary>
-    /// Runs the code that gives the fields their defaults. Returns whether that left out a constructor's body.
+    /// Runs the field initializers or the constructor of a deserialized object, to give the <paramref name="missing"/>
+    /// fields their defaults. Returns whether only the initializers ran, without the constructor's body.
     /// </summary>
     private bool Initialize(object target, Dictionary<StoredMember, object?> values, StateField[] missing)
     {
@@ -207,8 +212,9 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
     }
 
     /// <summary>
-    /// Returns whether a field is unset because a constructor's body was left out. A field with a constructor parameter
-    /// may rightly be unset, unless the body must replace its null, as in <c>tags ?? []</c>.
+    /// Returns whether a field of a deserialized object is unset because only the field initializers ran, and not the
+    /// constructor's body. A field with a constructor parameter may rightly be unset, unless the body must replace its
+    /// null, as in <c>tags ?? []</c>.
     /// </summary>
     private bool NeedsBody(StateField field, object target) =>
         !field.IsHashCode

@@ -40,14 +40,14 @@ internal sealed class PlainValues(JsonSerializerOptions options)
     private readonly Dictionary<Type, Func<object, bool>> rules = [];
 
     /// <summary>
-    /// Returns a function that tells whether a value of this type is plain. Call that function only with a value that
-    /// was written, and so has no cycle.
+    /// Returns a function that tells whether a value of this type is certain to survive JSON serialization, and so need
+    /// not be read back. Call that function only with a value that was serialized, and so has no cycle.
     /// </summary>
     public static Func<object, bool> For(JsonTypeInfo type) => new PlainValues(type.Options).RuleOf(type.Type);
 
     /// <summary>
-    /// Returns whether a type can be the key of a plain dictionary or set. Two such keys are equal exactly if their
-    /// JSON is.
+    /// Returns whether keys of this type, in a dictionary or a set, are certain to survive JSON serialization. Two such
+    /// keys are equal exactly if their JSON is.
     /// </summary>
     private static bool IsKey(Type type) =>
         type == typeof(string) || type == typeof(Guid) || type == typeof(int) || type == typeof(long);
@@ -82,7 +82,9 @@ internal sealed class PlainValues(JsonSerializerOptions options)
         return true;
     }
 
-    /// <summary>Whether a read only makes an object and sets its fields, whatever their values are.</summary>
+    /// <summary>
+    /// Returns whether deserializing a type only makes an object and sets its fields, whatever their values are.
+    /// </summary>
     private static bool OnlyCopiesFields(JsonTypeInfo info)
     {
         Type type = info.Type;

@@ -12,23 +12,28 @@ internal static class ReadMembers
     [ThreadStatic]
     private static List<(object Member, object? Value)>? stack;
 
-    /// <summary>Marks the start of an object's members.</summary>
+    /// <summary>Starts to collect the JSON members of an object that this thread is about to deserialize.</summary>
     public static void Begin(object target) => (stack ??= []).Add((target, null));
 
     public static void Add(object member, object? value) => stack!.Add((member, value));
 
-    /// <summary>The members that were read for an object. They are valid until the next call on this thread.</summary>
+    /// <summary>
+    /// Returns the JSON members, with their values, that this thread has deserialized for an object. They are valid
+    /// until the next call on this thread.
+    /// </summary>
     public static ReadOnlySpan<(object Member, object? Value)> Of(object target) =>
         CollectionsMarshal.AsSpan(stack)[(StartOf(target) + 1)..];
 
-    /// <summary>Forgets an object and its members.</summary>
+    /// <summary>Forgets the JSON members that were collected for an object, once it is deserialized.</summary>
     public static void End(object target)
     {
         int start = StartOf(target);
         stack!.RemoveRange(start, stack.Count - start);
     }
 
-    /// <summary>Forgets the objects that an exception has left unfinished.</summary>
+    /// <summary>
+    /// Forgets the JSON members of the objects that this thread was deserializing when an exception occurred.
+    /// </summary>
     public static void Clear() => stack?.Clear();
 
     private static int StartOf(object target)

@@ -20,7 +20,10 @@ internal sealed class StateComparer(ValueFormat format)
     /// </summary>
     private HashSet<Pair>? begun;
 
-    /// <summary>Returns the first difference, or null if the copy has the same state.</summary>
+    /// <summary>
+    /// Compares a value with its deserialized copy <paramref name="read"/>, and returns the first difference, or null
+    /// if both have the same state.
+    /// </summary>
     public static Loss? Compare(ValueFormat format, object put, object? read) =>
         new StateComparer(format).Compare(format.Declared, put, read);
 
@@ -201,8 +204,9 @@ internal sealed class StateComparer(ValueFormat format)
     }
 
     /// <summary>
-    /// Returns whether a field has its own converter, and its value equals the copy. That is accepted because a type of
-    /// another library may have caches that the application cannot mark.
+    /// Returns whether a field has its own JSON converter, and <c>Equals</c> says that its value and the deserialized
+    /// copy are the same. That is accepted because a type of another library may have caches that the application
+    /// cannot mark as ignored.
     /// </summary>
     private static bool IsAcceptedByEquals(StateField field, object? put, object? read) =>
         put is not null

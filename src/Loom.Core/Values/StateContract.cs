@@ -179,7 +179,8 @@ internal sealed class StateContract
         );
 
     /// <summary>
-    /// Makes the member for a field that has no property, or one of another type, as a list behind an interface.
+    /// Creates the JSON member that stores a field, in place of <paramref name="old"/> if there is one. That is needed
+    /// for a field that has no property, or one of another type, as a list behind an interface.
     /// </summary>
     private JsonPropertyInfo Replace(JsonPropertyInfo? old, StateField field)
     {
@@ -249,7 +250,10 @@ internal sealed class StateContract
         }
     }
 
-    /// <summary>Collects the values of an object while it is read, and lets the builder set them at its end.</summary>
+    /// <summary>
+    /// Makes the serializer collect the values of an object's members while it reads the JSON, and leave it to
+    /// <paramref name="builder"/> to set them at the end of the object.
+    /// </summary>
     private void ReadThrough(ObjectBuilder builder)
     {
         foreach ((JsonPropertyInfo member, StoredMember stored) in members)

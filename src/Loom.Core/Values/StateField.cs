@@ -105,7 +105,10 @@ internal sealed class StateField
         || member.IsDefined(typeof(NotMappedAttribute))
         || member.IsDefined(typeof(NonSerializedAttribute));
 
-    /// <summary>Returns an attribute of the field, or of the property that shows it, or null.</summary>
+    /// <summary>
+    /// Returns an attribute of the field, or else of the property that returns the field's value, or null if neither
+    /// has it.
+    /// </summary>
     public T? Find<T>()
         where T : Attribute =>
         Field.GetCustomAttribute<T>() ?? (IsShownByProperty ? Property.GetCustomAttribute<T>() : null);
@@ -134,8 +137,8 @@ internal sealed class StateField
         };
 
     /// <summary>
-    /// Returns the property that shows the field, or null. An override replaces the property that is declared beside
-    /// the field, but a property that only hides it does not.
+    /// Returns the property that has this field's name, such as <c>Items</c> for <c>_items</c>, or null. An override
+    /// replaces the property that is declared beside the field, but a property that only hides it does not.
     /// </summary>
     private PropertyInfo? FindProperty(Type owner)
     {

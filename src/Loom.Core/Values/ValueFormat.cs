@@ -9,23 +9,29 @@ namespace Loom.Store.Values;
 internal abstract class ValueFormat(Type declared)
 {
     /// <summary>
-    /// Whether even plain values are read back. A store of Loom.Testing sets this for its process, because a serializer
-    /// does not know its store. It changes no result unless <see cref="PlainValues"/> has a bug.
+    /// Whether every serialized value is read back and compared, even one that <see cref="PlainValues"/> knows to be
+    /// safe. A store of Loom.Testing sets this for its process, because a serializer does not know its store. It
+    /// changes no result unless <see cref="PlainValues"/> has a bug.
     /// </summary>
     public static bool ReadsAllBack { get; set; }
 
     public Type Declared => declared;
 
-    /// <summary>The attribute that takes a member out of a record, for messages.</summary>
+    /// <summary>The attribute with which this serializer leaves a member out, as error messages name it.</summary>
     public virtual string IgnoreAttribute => "[JsonIgnore]";
 
-    /// <summary>The advice for a member that comes back with another value.</summary>
+    /// <summary>
+    /// The advice in the error message for a member that has another value after it is serialized and read back.
+    /// </summary>
     public virtual string FixOfMember => "Let your serializer write it and set it again.";
 
-    /// <summary>The advice for a type of the runtime whose state is lost.</summary>
+    /// <summary>The advice in the error message for a type of .NET whose state this serializer loses.</summary>
     public virtual string FixOfType => "Keep its value in a string, or in a type of your own.";
 
-    /// <summary>The advice for a derived value in a member of its base type.</summary>
+    /// <summary>
+    /// Returns the advice in the error message for a value of a derived type that would be deserialized as its base
+    /// type.
+    /// </summary>
     public virtual string FixOfDerived(string baseType, string derived) =>
         $"Let your serializer read a {derived} back.";
 
@@ -37,10 +43,13 @@ internal abstract class ValueFormat(Type declared)
     /// </summary>
     public virtual bool HasConverter(Type type) => false;
 
-    /// <summary>Whether a value is certain to come back from these bytes, so that the test can be left out.</summary>
+    /// <summary>
+    /// Returns whether deserializing these bytes is certain to restore the value, so that they need not be read back
+    /// and compared.
+    /// </summary>
     public virtual bool IsCertain(object value, byte[] bytes) => false;
 
-    /// <summary>Serializes a value and tests it.</summary>
+    /// <summary>Serializes a value, and checks that deserializing the bytes restores it.</summary>
     /// <exception cref="NotSupportedException">The value would not come back. The message names the member.</exception>
     public byte[] WriteTested(object value)
     {
@@ -97,8 +106,8 @@ internal abstract class ValueFormat(Type declared)
         new(LossKind.Throws, declared, value.GetType()) { Cause = exception };
 
     /// <summary>
-    /// Serializes the copy, and returns whether that worked. Writing the original has called its getters, which may
-    /// have filled caches, so the copy gets the same chance.
+    /// Serializes the deserialized copy of a value before the two are compared, and returns whether that worked.
+    /// Writing the original has called its getters, which may have filled caches, so the copy gets the same chance.
     /// </summary>
     private bool TryFillCaches(object copy)
     {

@@ -13,8 +13,8 @@ internal readonly record struct EntryLifetime(long End, long Limit, long Sliding
     public const long Never = long.MaxValue;
 
     /// <summary>
-    /// An extension adds an extra 1/20 of the sliding time. Each extension is a write, and the slack spares the next
-    /// reads from making one.
+    /// The divisor for the extra time that an entry gets when a read extends its sliding expiration: 1/20 of the
+    /// sliding time. Each extension is a write, and the extra time spares the next reads from making one.
     /// </summary>
     private const int SlackShare = 20;
 

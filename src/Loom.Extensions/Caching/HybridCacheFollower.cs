@@ -28,7 +28,8 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
     private Task following = Task.CompletedTask;
 
     /// <summary>
-    /// Starts the watch. The store is open by now, and no service has started that could read the cache.
+    /// Starts to watch the cache's keys for changes by other servers. The store is open by now, and no service has
+    /// started that could read the cache.
     /// </summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
@@ -45,7 +46,8 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>
-    /// Stops the watch. That happens only now, because requests are served until all services have stopped.
+    /// Stops watching the cache's keys. That happens only after all services have stopped, because requests are served
+    /// until then.
     /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {

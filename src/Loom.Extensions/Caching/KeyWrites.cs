@@ -59,8 +59,8 @@ internal sealed class KeyWrites
     private sealed class Write
     {
         /// <summary>
-        /// The async function that sends the write, and throws only through its task. It is null once the write is
-        /// under way.
+        /// The async function that sends this queued write of a cache key to the store, and throws only through its
+        /// task. It is null once the write is under way.
         /// </summary>
         public Func<Task>? Send { get; set; }
 

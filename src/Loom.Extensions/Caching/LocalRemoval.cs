@@ -21,13 +21,16 @@ internal sealed class LocalRemoval
     private LocalRemoval(string key) => this.key = key;
 
     /// <summary>
-    /// Returns whether a write of this key is the one that a local removal causes, and so must not reach the store. It
-    /// returns true only once for each removal.
+    /// Returns whether a write of this key is only the side effect of <see cref="RunAsync"/>, which removes the key
+    /// from a HybridCache's memory, and so must not reach the store. It returns true only once for each removal.
     /// </summary>
     public static bool Takes(string key) =>
         Current.Value is { } removal && removal.key == key && !Interlocked.Exchange(ref removal.taken, true);
 
-    /// <summary>Removes a key, or a tag with <see cref="TagPrefix"/>, from the memory of a HybridCache.</summary>
+    /// <summary>
+    /// Removes a key from the memory of a HybridCache, but not from the store. A key that starts with
+    /// <see cref="TagPrefix"/> stands for a tag.
+    /// </summary>
     /// <returns>False if the write never reached Loom's cache, which means that this HybridCache uses another
     /// distributed cache.</returns>
     public static async ValueTask<bool> RunAsync(HybridCache hybrid, string key)

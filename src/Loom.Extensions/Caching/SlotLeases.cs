@@ -32,8 +32,8 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
     private readonly Dictionary<long, Slot> slots = [];
 
     /// <summary>
-    /// Returns the id of a lease that expires no earlier than an entry, and grants the lease if needed. Returns 0 for
-    /// an entry that lives for more than 100 years.
+    /// Returns the id of a lease that deletes a cache entry no earlier than its expiry, and grants the lease if needed.
+    /// Returns 0 for an entry that lives for more than 100 years.
     /// </summary>
     /// <param name="end">The moment at which the entry expires, in ticks.</param>
     /// <param name="now">The current time, in ticks.</param>
@@ -63,7 +63,8 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
     }
 
     /// <summary>
-    /// Forgets a lease that the store no longer has, so that the next entry of its slot grants it again.
+    /// Forgets a lease that the store no longer has, so that it is granted again for the next cache entry that expires
+    /// at about the same time.
     /// </summary>
     [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     public void Forget(long lease)
@@ -119,7 +120,9 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
 
     private sealed class Slot
     {
-        /// <summary>How many keys this server has put into the slot.</summary>
+        /// <summary>
+        /// How many cache entries this server has set that expire within this slot of time, and so share its leases.
+        /// </summary>
         public long Keys { get; set; }
 
         public Task<long>? Lease { get; set; }

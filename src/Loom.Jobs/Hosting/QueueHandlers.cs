@@ -34,8 +34,9 @@ internal sealed class QueueHandlers(string queue, string? store = null)
     }
 
     /// <summary>
-    /// Runs the <see cref="Checks"/>, and returns the options for the worker. It adds the kinds, the host's logging,
-    /// and the <c>OnDeadAsync</c> of each middleware.
+    /// Checks the constructors of the workflows (<see cref="Checks"/>), and returns the options for the queue's worker.
+    /// It adds the kinds of job that the host handles, the host's logging, and the <c>OnDeadAsync</c> of each
+    /// middleware.
     /// </summary>
     public JobWorkerOptions OptionsIn(IServiceProvider services)
     {

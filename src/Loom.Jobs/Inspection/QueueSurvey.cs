@@ -79,8 +79,9 @@ internal static class QueueSurvey
     }
 
     /// <summary>
-    /// Returns for how many seconds the longest waiting job of a sample has been due. The sample includes jobs in
-    /// <see cref="JobKeys.Parked"/>, because without a worker no timer fires, and a due job stays there.
+    /// Returns for how many seconds the longest waiting job of a queue has been due, going by a sample of its jobs. The
+    /// sample includes delayed jobs in <see cref="JobKeys.Parked"/>, because without a worker no timer fires, and a due
+    /// job stays there.
     /// </summary>
     private static double LongestDue(ILoomLocalStore store, JobKeys keys)
     {

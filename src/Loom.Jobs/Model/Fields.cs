@@ -126,8 +126,8 @@ internal ref struct Fields
         Of(value?.UtcTicks ?? 0) is not 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
 
     /// <summary>
-    /// Moves on to the next field, and returns whether it is present. It reads or writes the field's number, and the
-    /// caller then does the same for the value.
+    /// Moves on to the next field of the record that is being read or written, and returns whether that field is
+    /// present. It reads or writes the field's number, and the caller then does the same for the value.
     /// </summary>
     private bool Has(bool isSet)
     {

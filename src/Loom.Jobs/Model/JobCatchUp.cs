@@ -6,7 +6,7 @@ namespace Loom.Jobs;
 [JsonConverter(typeof(JsonStringEnumConverter<JobCatchUp>))]
 public enum JobCatchUp
 {
-    /// <summary>One job stands for all missed times.</summary>
+    /// <summary>The schedule enqueues one job for all the due times that it has missed.</summary>
     Once = 0,
 
     /// <summary>Each missed time gets a job of its own.</summary>

@@ -95,7 +95,9 @@ public sealed record JobInfo
         init => failures = new(value);
     }
 
-    /// <summary>Makes two infos equal whose lists have the same items.</summary>
+    /// <summary>
+    /// Wraps a list, so that two <see cref="JobInfo"/> records are equal if their lists have the same items.
+    /// </summary>
     private readonly record struct ByItems<T>(IReadOnlyList<T> Items)
     {
         public bool Equals(ByItems<T> other) => Items.SequenceEqual(other.Items);

@@ -45,24 +45,24 @@ internal sealed class JobKeys
     public string Queue { get; }
 
     /// <summary>
-    /// The folder that every worker watches. It contains the ready and the running jobs, timers, wake keys, workers,
-    /// order marks, schedules and the queue's settings.
+    /// The key prefix that every worker of the queue watches. It contains the ready and the running jobs, timers,
+    /// requests to wake a job, workers, marks of order keys, schedules and the queue's settings.
     /// </summary>
     public Family Live { get; }
 
-    /// <summary>The folder of the jobs that wait for a worker, or will be due soon.</summary>
+    /// <summary>The key prefix of the jobs that wait for a worker, or will be due soon.</summary>
     public Family Ready { get; }
 
     /// <summary>
-    /// The folder of the running jobs. The create revision of a job's key in this folder is the fencing token of its
+    /// The key prefix of the running jobs. The create revision of a job's key here is the fencing token of its worker's
     /// claim.
     /// </summary>
     public Family Running { get; }
 
     /// <summary>
-    /// The folder of the jobs that wait for a later time, a signal or a child. Workers do not watch it, so these jobs
-    /// cost them nothing. It has nothing to do with <see cref="JobInfo.IsParked"/>, which means that a workflow has a
-    /// bug.
+    /// The key prefix of the jobs that wait for a later time, a signal or a child. Workers do not watch it, so these
+    /// jobs cost them nothing. It has nothing to do with <see cref="JobInfo.IsParked"/>, which means that a workflow
+    /// has a bug.
     /// </summary>
     public Family Parked { get; }
 
@@ -73,48 +73,48 @@ internal sealed class JobKeys
     public Family Cancelled { get; }
 
     /// <summary>
-    /// The folder of the children that are dead or cancelled. Lists and counts leave them out, because their parent
-    /// stands for them.
+    /// The key prefix of the child jobs that are dead or cancelled. Lists and counts leave them out, because their
+    /// parent stands for them.
     /// </summary>
     public Family FailedChild => field ??= new(root + "/failed-child/") { State = null };
 
     /// <summary>
-    /// The folder of the timers. A key <c>TIME/ID</c> tells the workers to check that job once that time has come
-    /// (rule J6).
+    /// The key prefix of the queue's timers. A key <c>TIME/ID</c> tells the workers to check that job once that time
+    /// has come (rule J6).
     /// </summary>
     public Family Timer => field ??= new(root + "/live/timer/");
 
     /// <summary>
-    /// The folder of the wake keys, which tell the workers to check a job now (rule J6). A key is the job's id, a tab,
-    /// and the name of the child that has ended, if that is the reason.
+    /// The key prefix of the wake keys, which tell the workers to check a job now (rule J6). A key is the job's id, a
+    /// tab, and the name of the child that has ended, if that is the reason.
     /// </summary>
     public Family Wake => field ??= new(root + "/live/wake/");
 
     /// <summary>
-    /// The folder in which each live worker has one key. The key is attached to the worker's lease, so it disappears
-    /// when the worker dies.
+    /// The key prefix under which each live worker has one key. The key is attached to the worker's lease, so it
+    /// disappears when the worker dies.
     /// </summary>
     public Family Worker => field ??= new(root + "/live/worker/");
 
     /// <summary>
-    /// The folder that marks each order key whose first job is in <see cref="Parked"/>. Workers do not see that job,
-    /// and would otherwise start the second one (rule J7).
+    /// The key prefix that has a mark for each order key whose first job waits in <see cref="Parked"/>. Workers do not
+    /// see that job, and would otherwise start the second one (rule J7).
     /// </summary>
     public Family Order => field ??= new(root + "/live/order/");
 
     /// <summary>
-    /// The folder of the slots of concurrency keys. Each running job with such a key occupies one key
-    /// <c>NUMBER/KEY</c>, which lets the store enforce the limit (rule J8).
+    /// The key prefix under which each running job with a concurrency key occupies one key <c>NUMBER/KEY</c>, which
+    /// lets the store enforce the limit of that concurrency key (rule J8).
     /// </summary>
     public Family Slot => field ??= new(root + "/slot/");
 
-    /// <summary>The folder of the queue's pause and limits (see <see cref="QueueControl"/>).</summary>
+    /// <summary>The key prefix of the queue's pause and limits (see <see cref="QueueControl"/>).</summary>
     public Family Control => field ??= new(root + "/live/control/");
 
     public Family Schedule => field ??= new(root + "/live/schedule/");
 
     /// <summary>
-    /// The folder that holds, for each schedule, the hashes of the definitions that hosts have declared (rule J9).
+    /// The key prefix that holds, for each schedule, the hashes of the definitions that hosts have declared (rule J9).
     /// </summary>
     public Family Declared => field ??= new(root + "/declared/");
 
@@ -171,21 +171,24 @@ internal sealed class JobKeys
     public static bool IsName(string name) =>
         name.Length is > 0 and <= MaxNameLength && !name.Any(c => c == '/' || char.IsControl(c));
 
-    /// <summary>Returns the folders that may contain the job with this id. At most one of them does.</summary>
+    /// <summary>
+    /// Returns the key prefixes, one for each state, under which the job with this id may be stored. At most one of
+    /// them has it.
+    /// </summary>
     public Family[] FoldersOf(string id) =>
         ParentOf(id) is null
             ? [Ready, Running, Parked, Done, Dead, Cancelled]
             : [Ready, Running, Parked, Done, FailedChild];
 
     /// <summary>
-    /// Returns the folders of the jobs in a state, or in any state if it is null. Failed children are left out.
+    /// Returns the key prefixes of the jobs in a state, or in any state if it is null. Failed children are left out.
     /// </summary>
     public Family[] FoldersOf(JobState? state) =>
         Array.FindAll([Ready, Running, Parked, Done, Dead, Cancelled], one => state is null || one.State == state);
 
     /// <summary>
-    /// Returns the folder in which a job keeps a large payload, its progress, its journal and its signals. A later job
-    /// with the same id has another folder.
+    /// Returns the key prefix under which a job keeps a large payload, its progress, its journal of steps and its
+    /// signals. A later job with the same id has another prefix.
     /// </summary>
     /// <remarks>
     /// A child's folder lies within that of its parent. So the data of a finished child is still there if the parent
@@ -198,15 +201,15 @@ internal sealed class JobKeys
                 : $"{root}/data/{job.CreatedAt.UtcTicks:x}-{job.Nonce:x}/"
         );
 
-    /// <summary>Returns the folder with the data of all descendants of a job.</summary>
+    /// <summary>Returns the key prefix of the data of all descendants of a job.</summary>
     public Family ChildrenOf(JobRecord job) => new(DataOf(job).Text(Children));
 
-    /// <summary>Returns the folder of a job's unread signals.</summary>
+    /// <summary>Returns the key prefix of a job's unread signals.</summary>
     public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
 
     /// <summary>
-    /// Returns the folder with the ids of one group of consecutive signals. These ids let a job ignore a signal that is
-    /// sent twice.
+    /// Returns the key prefix of the ids of one group of a job's consecutive signals. These ids let the job ignore a
+    /// signal that is sent twice.
     /// </summary>
     public Family SignalIdsOf(JobRecord job, long group) => new(DataOf(job).Text($"signal-ids/{group:x}/"));
 
@@ -222,14 +225,14 @@ internal sealed class JobKeys
     public Compare[] IsNotOpen(string id) =>
         [Conditions.Missing(Ready[id]), Conditions.Missing(Running[id]), Conditions.Missing(Parked[id])];
 
-    /// <summary>Returns the folder of a job's journal.</summary>
+    /// <summary>Returns the key prefix of a job's journal, which records its steps, waits and children.</summary>
     public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
 
     public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];
 
     public byte[] SlotOf(JobRecord job) => Slot[$"{job.Slot:x}/{job.ConcurrencyKey}"];
 
-    /// <summary>Returns the range of all wake keys of one job.</summary>
+    /// <summary>Returns the range of all keys that tell the workers to check one job now (<c>Wake</c>).</summary>
     public KeyRange WakesOf(string id) => KeyRange.Prefix(Wake[id + '\t']);
 
     /// <summary>
@@ -264,7 +267,9 @@ internal sealed class JobKeys
     {
         private readonly byte[] prefix = KeyText.Bytes(text);
 
-        /// <summary>The state of the jobs in this folder, or null if only their records tell it.</summary>
+        /// <summary>
+        /// The state of the jobs that are stored under this key prefix, or null if only their records tell it.
+        /// </summary>
         public JobState? State { get; init; } = JobState.Waiting;
 
         public KeyRange All => KeyRange.Prefix(prefix);
@@ -282,7 +287,10 @@ internal sealed class JobKeys
 
         public bool Has(ReadOnlyMemory<byte> key) => key.Span.StartsWith(prefix);
 
-        /// <summary>Returns the id in a key, or null if the key is not in this folder or is not valid UTF-8.</summary>
+        /// <summary>
+        /// Returns the id that follows this prefix in a key, or null if the key has another prefix or is not valid
+        /// UTF-8.
+        /// </summary>
         public string? IdOf(ReadOnlyMemory<byte> key) =>
             Has(key) && System.Text.Unicode.Utf8.IsValid(key.Span[prefix.Length..])
                 ? Encoding.UTF8.GetString(key.Span[prefix.Length..])

@@ -45,8 +45,8 @@ internal sealed partial record JobRecord
     public bool AwaitsUndo => State == JobState.Dead && (HasUndo || EndsAs is not null);
 
     /// <summary>
-    /// When a job in <see cref="JobKeys.Parked"/> must move to the ready jobs, or null if only a signal or a child can
-    /// wake it.
+    /// When a delayed or suspended job must move from <see cref="JobKeys.Parked"/> to the ready jobs that workers
+    /// watch, or null if only a signal or a child can wake it.
     /// </summary>
     public DateTimeOffset? ReleaseAt
     {
@@ -72,7 +72,8 @@ internal sealed partial record JobRecord
         text.Length <= maxLength ? text : text[..maxLength];
 
     /// <summary>
-    /// Returns whether the job belongs in the folder <see cref="JobKeys.Parked"/>, because it is not due soon.
+    /// Returns whether the job is not due soon, and so is stored under <see cref="JobKeys.Parked"/>, which workers do
+    /// not watch.
     /// </summary>
     /// <remarks>
     /// A job that has joined the jobs of its order key may move there only if it has run. It is then the first of them,
@@ -315,8 +316,8 @@ internal sealed partial record JobRecord
         };
 
     /// <summary>
-    /// Returns this new job as a restart of one that has ended. It takes over that job's data folder, so it still knows
-    /// the ids of the signals that were sent to that job.
+    /// Returns this new job as a restart of one that has ended. It takes over that job's key prefix for data, so it
+    /// still knows the ids of the signals that were sent to that job.
     /// </summary>
     public JobRecord InPlaceOf(JobRecord ended) =>
         this with
@@ -334,7 +335,10 @@ internal sealed partial record JobRecord
             ? Stopping(JobState.Dead, $"The job has passed its deadline of {DeadlineAt:u}.")
             : this;
 
-    /// <summary>Returns the record as waiting, with one more entry in <see cref="Failures"/>.</summary>
+    /// <summary>
+    /// Returns the job's record as waiting, with this error added to its list of failed attempts
+    /// (<see cref="Failures"/>).
+    /// </summary>
     private JobRecord Noted(string error, DateTimeOffset now) =>
         this with
         {

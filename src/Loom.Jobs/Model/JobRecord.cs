@@ -60,9 +60,7 @@ internal sealed partial record JobRecord
     /// </summary>
     public long Turn { get; set; }
 
-    /// <summary>
-    /// Orders the jobs that became ready in the same revision, and so have the same <see cref="Turn"/>.
-    /// </summary>
+    /// <summary>Orders the jobs that first became ready in the same revision (<see cref="Turn"/>).</summary>
     public long Sequence { get; set; }
 
     public int Priority { get; set; }
@@ -80,14 +78,14 @@ internal sealed partial record JobRecord
     public int Round { get; set; }
 
     /// <summary>
-    /// The <see cref="Round"/> that started when the job was last revived after it had ended. A replay may take back
-    /// only the failures of earlier rounds.
+    /// The value of <see cref="Round"/> after a caller last made this job run again when it had ended. A replay may
+    /// withdraw only the failures that were recorded with a lower value.
     /// </summary>
     public int Revival { get; set; }
 
     /// <summary>
-    /// Set when a caller skips a failed undo. An undo that failed in a <see cref="Round"/> before this one counts as
-    /// done.
+    /// The value of <see cref="Round"/>, which counts the job's retries, when a caller last skipped a failed undo. An
+    /// undo that failed with a lower value counts as done.
     /// </summary>
     public int SkipsUndoBefore { get; set; }
 
@@ -102,8 +100,8 @@ internal sealed partial record JobRecord
     public long WorkerId { get; set; }
 
     /// <summary>
-    /// The create revision of the last claim that its own worker has ended. If the response to that write is lost, the
-    /// worker can tell by this number that the write was applied (rule J2).
+    /// The fencing token (create revision) of the last claim on this job that its own worker has ended. If the response
+    /// to that write is lost, the worker can tell by this number that the write was applied (rule J2).
     /// </summary>
     public long Claim { get; set; }
 
@@ -166,7 +164,10 @@ internal sealed partial record JobRecord
 
     public int ConcurrencyLimit { get; set; }
 
-    /// <summary>The number of the slot that this job occupies in its concurrency key while it runs.</summary>
+    /// <summary>
+    /// The number of the place that this job takes, while it runs, among the jobs that may run at once with its
+    /// concurrency key.
+    /// </summary>
     public int Slot { get; set; }
 
     /// <summary>The W3C <c>traceparent</c> of the enqueue.</summary>
@@ -192,18 +193,18 @@ internal sealed partial record JobRecord
     /// <summary>Whether the payload is stored under its own key, because it is too large for the record.</summary>
     public bool HasPayload { get; set; }
 
-    /// <summary>Whether the job's data may contain a saved progress.</summary>
+    /// <summary>Whether a handler may have saved a progress for this job, under a key of its own.</summary>
     public bool HasProgress { get; set; }
 
     /// <summary>
-    /// Whether the workflow has written to its journal. While the job runs, the stored value may be out of date,
-    /// because the worker sets it only when the claim ends.
+    /// Whether the job's workflow has recorded a step, a wait or a child. While the job runs, the stored value may be
+    /// out of date, because the worker sets it only when it gives up the job.
     /// </summary>
     public bool HasSteps { get; set; }
 
     /// <summary>
-    /// Whether the job's data may contain signals, or leftovers of the children from before a restart. That data must
-    /// be deleted together with the job.
+    /// Whether the job may have further keys with signals, or with leftovers of the children from before a restart.
+    /// Those keys must be deleted together with the job.
     /// </summary>
     public bool HasJournal { get; set; }
 

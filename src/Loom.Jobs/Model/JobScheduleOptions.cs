@@ -30,8 +30,8 @@ public sealed record JobScheduleOptions
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>
-    /// Whether a time gets no job while the previous job of the schedule is still waiting or running. The default is
-    /// false.
+    /// Whether the schedule skips a due time, and enqueues no job for it, while its previous job is still waiting or
+    /// running. The default is false.
     /// </summary>
     public bool SkipIfRunning { get; init; }
 

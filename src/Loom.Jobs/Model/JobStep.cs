@@ -66,7 +66,9 @@ public sealed record JobStep
     /// <summary>When the undo succeeded or failed for good, or null if it has done neither.</summary>
     public DateTimeOffset? UndoneAt { get; init; }
 
-    /// <summary>Makes two steps equal whose results have the same bytes.</summary>
+    /// <summary>
+    /// Wraps a result, so that two <see cref="JobStep"/> records are equal if their results have the same bytes.
+    /// </summary>
     private readonly record struct ByBytes(ReadOnlyMemory<byte> Bytes)
     {
         public bool Equals(ByBytes other) => Bytes.Span.SequenceEqual(other.Bytes.Span);

@@ -124,7 +124,10 @@ public sealed partial class JobContext
     public Task HeartbeatAsync<T>(T progress, CancellationToken cancellationToken = default) =>
         SaveAsync(progress, null, cancellationToken);
 
-    /// <summary>Makes a token in place of the progress an error of the compiler.</summary>
+    /// <summary>
+    /// Do not call this. It exists so that passing only a cancellation token, which would be saved as the job's
+    /// progress, does not compile.
+    /// </summary>
     [Obsolete("Pass the progress before the token. A worker keeps its job without heartbeats.", error: true)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task HeartbeatAsync(CancellationToken cancellationToken) => HeartbeatAsync(Progress, cancellationToken);
@@ -274,7 +277,8 @@ public sealed partial class JobContext
     internal RunEnd Completion() => RunEnd.Completed(result, hasUndo: false, Held.Worker.Options.DoneRetention);
 
     /// <summary>
-    /// Returns the end of an attempt that has failed, with the time of the next attempt if the job has one left.
+    /// Returns the outcome to store for a job whose attempt has failed, with the time of the next attempt if the job
+    /// has one left.
     /// </summary>
     internal RunEnd Failure(string error, Exception? cause)
     {
@@ -342,8 +346,8 @@ public sealed partial class JobContext
     }
 
     /// <summary>
-    /// Throws if only the job's workflow may end it. A middleware may fail or postpone a job whose workflow it has not
-    /// run, but must not complete a job that is half done.
+    /// Throws if code tries to complete, fail or postpone a job that only its workflow may end. A middleware may fail
+    /// or postpone a job whose workflow it has not run, but must not complete a job that is half done.
     /// </summary>
     private void RequireNoWorkflow(bool isCompletion)
     {

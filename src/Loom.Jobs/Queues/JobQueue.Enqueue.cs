@@ -239,8 +239,9 @@ public sealed partial class JobQueue
     }
 
     /// <summary>
-    /// Reads whether a job was added, after a response that only confirms that the transaction was applied. An error of
-    /// this read becomes an unknown outcome, because it must not suggest that nothing was enqueued.
+    /// Reads whether an enqueue has added its job, after a response that only confirms that the transaction was
+    /// applied. An error of this read becomes an unknown outcome, because it must not suggest that nothing was
+    /// enqueued.
     /// </summary>
     private async ValueTask<bool> IsStoredAsync(NewJob job, CancellationToken token)
     {

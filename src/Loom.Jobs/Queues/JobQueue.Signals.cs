@@ -133,8 +133,8 @@ public sealed partial class JobQueue
     }
 
     /// <summary>
-    /// Returns the reads that a send needs. The first counts the unread signals, and the others look for the signal's
-    /// id in the current group of ids and in the one before.
+    /// Returns the reads that are needed before a signal is sent to a job. The first counts the job's unread signals.
+    /// The others look for the signal's id among the last two stored groups of ids, to detect a duplicate.
     /// </summary>
     private RangeQuery[] ReadsFor(Sending sending, StoredJob? job)
     {
@@ -267,8 +267,8 @@ public sealed partial class JobQueue
     private sealed record Sending(string JobId, string Kind, ReadOnlyMemory<byte> Value, string? SignalId)
     {
         /// <summary>
-        /// The job to enqueue if there is none to take the signal. It is null if the signal must be refused in that
-        /// case.
+        /// The job to enqueue if no job exists that can take the signal. It is null if the signal must be refused in
+        /// that case.
         /// </summary>
         public NewJob? Start { get; init; }
     }

@@ -24,8 +24,8 @@ internal static class JobWrites
     public const string Progress = "progress";
 
     /// <summary>
-    /// Returns the operations that replace one record of a job with another. They move its key into the right folder,
-    /// update the keys that belong to it, and tell its parent if it has ended.
+    /// Returns the operations that replace one record of a job with another. They move its key to the prefix of its new
+    /// state, update the keys that belong to it, and tell its parent if it has ended.
     /// </summary>
     /// <param name="keys">The keys of the job's queue.</param>
     /// <param name="id">The job's id.</param>
@@ -173,7 +173,10 @@ internal static class JobWrites
             _ => keys.Dead,
         };
 
-    /// <summary>Adds the writes that replace one empty key with another. Either key may be null.</summary>
+    /// <summary>
+    /// Adds the writes that delete the marker key <paramref name="before"/> and put the marker key
+    /// <paramref name="after"/>, which has no value, unless both are the same. Either key may be null.
+    /// </summary>
     private static void Swap(byte[]? before, byte[]? after, List<Operation> writes)
     {
         if (before.AsSpan().SequenceEqual(after))
@@ -235,7 +238,8 @@ internal static class JobWrites
     }
 
     /// <summary>
-    /// The keys without a value that must exist beside a record. Each is null if the record needs no such key.
+    /// The keys without a value that must exist beside a job's record: its timer, the marks that hold its order key and
+    /// its concurrency key, and the mark that it is being stopped. Each is null if the job needs no such key.
     /// </summary>
     private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot, byte[]? Stop)
     {
@@ -257,7 +261,10 @@ internal static class JobWrites
             );
         }
 
-        /// <summary>Returns when a worker must next check a job: at its expiry, its release or its deadline.</summary>
+        /// <summary>
+        /// Returns when a worker must next check a job: when it expires, when it must move to the ready jobs, or at its
+        /// deadline. It returns null if there is no such time.
+        /// </summary>
         private static DateTimeOffset? TimeOfTimer(JobRecord job, bool isParked)
         {
             if (!job.IsOpen)

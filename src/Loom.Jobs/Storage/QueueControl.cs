@@ -16,14 +16,15 @@ internal sealed record QueueControl
     public const string Rate = "rate";
 
     /// <summary>
-    /// The name of the key that each claim writes while the queue has a limit. That write makes the concurrent claims
-    /// of other workers fail, so that they count again. Its value is the time up to which the rate is used (rule J8).
+    /// The name of the key that a worker writes whenever it claims jobs while the queue has a limit. That write makes
+    /// the concurrent claims of other workers fail, so that they count again. Its value is the time up to which started
+    /// jobs have used up the rate limit (rule J8).
     /// </summary>
     public const string Turn = "turn";
 
     /// <summary>
-    /// How far the rate may be used in advance, so that several jobs can start together. Otherwise each start would
-    /// need its own round trip, which would cap the rate.
+    /// How far ahead of the present jobs may use up the queue's rate limit, so that several can start together.
+    /// Otherwise each start would need its own round trip, which would cap the rate.
     /// </summary>
     private const long BurstTicks = 100 * TimeSpan.TicksPerMillisecond;
 
@@ -37,17 +38,23 @@ internal sealed record QueueControl
 
     public bool IsLimited => MostAtOnce is not null || MostInPeriod is not null;
 
-    /// <summary>The time up to which earlier starts have used the rate, in UTC ticks.</summary>
+    /// <summary>
+    /// The time up to which the jobs that have started have used up the queue's rate limit, in UTC ticks.
+    /// </summary>
     private long Reached { get; init; }
 
-    /// <summary>The ticks between two starts, or 0 if the queue has no rate limit.</summary>
+    /// <summary>
+    /// The time between the starts of two jobs that the queue's rate limit allows, in ticks, or 0 if it has no rate
+    /// limit.
+    /// </summary>
     private long Interval => MostInPeriod is { } rate ? Math.Max(1, rate.Period.Ticks / rate.Count) : 0;
 
     public static byte[] ToBytes(params long[] numbers) =>
         Encoding.ASCII.GetBytes(string.Join(' ', numbers.Select(one => one.ToString(CultureInfo.InvariantCulture))));
 
     /// <summary>
-    /// Returns these settings after the change of one key. A value that is not a number is read as 1.
+    /// Returns the queue's pause and limits after a change of the key that stores one of them. A value that is not a
+    /// number is read as 1.
     /// </summary>
     /// <param name="name">The name of the key within its folder. An unknown name changes nothing.</param>
     /// <param name="pair">The key with its new value, or null if it was deleted.</param>
@@ -86,13 +93,15 @@ internal sealed record QueueControl
     }
 
     /// <summary>
-    /// Returns the value to store under <see cref="Turn"/> when <paramref name="begun"/> more jobs start.
+    /// Returns the time up to which the queue's rate limit is used up when <paramref name="begun"/> more jobs start, as
+    /// the bytes to store under <see cref="Turn"/>.
     /// </summary>
     public byte[] TurnAfter(int begun, DateTimeOffset now) => ToBytes(ReachedAt(now) + (begun * Interval));
 
     /// <summary>
-    /// Returns the time up to which the rate is used, which is at least the present. A stored time that lies too far
-    /// ahead is ignored, because it comes from a wrong date or from an earlier rate limit.
+    /// Returns the time up to which started jobs have used up the queue's rate limit, in UTC ticks. It is at least the
+    /// present. A stored time that lies too far ahead is ignored, because it comes from a wrong date or from an earlier
+    /// rate limit.
     /// </summary>
     private long ReachedAt(DateTimeOffset now) =>
         Reached - now.UtcTicks > Interval + Timetable.Slack.Ticks ? now.UtcTicks : Math.Max(Reached, now.UtcTicks);

@@ -30,7 +30,9 @@ internal sealed class StepEntries
 
     public int Count => entries.Count;
 
-    /// <summary>About how many bytes of memory the results take.</summary>
+    /// <summary>
+    /// About how many bytes of memory the recorded results of the job's steps, waits and children take.
+    /// </summary>
     public long Bytes { get; private set; }
 
     /// <summary>The newest version of the workflow that has written an entry, or 0 if there is none.</summary>
@@ -40,8 +42,8 @@ internal sealed class StepEntries
     public bool HasBegunUndo { get; private set; }
 
     /// <summary>
-    /// How far earlier runs have come: the greatest <see cref="StepRecord.After"/> of all recorded calls. It is null if
-    /// no call is recorded.
+    /// How far the workflow has come before: the last result that it had received when it made any recorded call (the
+    /// greatest <see cref="StepRecord.After"/>). It is null if no call is recorded.
     /// </summary>
     public StepOrder? LastAfter { get; private set; }
 
@@ -51,7 +53,8 @@ internal sealed class StepEntries
     public DateTimeOffset? StartedAt { get; private set; }
 
     /// <summary>
-    /// The revision up to which this copy has all writes of other processes, or 0 if the journal was not read yet.
+    /// The revision up to which this copy of the job's journal has all writes of other processes, or 0 if the journal
+    /// was not read yet.
     /// </summary>
     public long Revision { get; private set; }
 
@@ -173,7 +176,7 @@ internal sealed class StepEntries
     }
 
     /// <summary>
-    /// Returns the entry of an open child together with the last record that the child has reported, if it has ended
+    /// Returns the journal entry of a child job, updated with the outcome that the child has reported if it has ended
     /// since it was enqueued. Any other entry is returned unchanged.
     /// </summary>
     private StepRecord Merged(StepRecord entry) =>

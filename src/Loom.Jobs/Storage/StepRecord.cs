@@ -44,7 +44,10 @@ internal sealed record StepRecord
     /// </summary>
     public StepOrder After { get; set; }
 
-    /// <summary>The job's <see cref="JobRecord.Round"/> at the time when this entry was last written.</summary>
+    /// <summary>
+    /// How often the job had been retried, revived or terminated (<see cref="JobRecord.Round"/>) when this journal
+    /// entry was last written.
+    /// </summary>
     public int Round { get; set; }
 
     public int Attempts { get; set; }
@@ -104,14 +107,14 @@ internal sealed record StepRecord
     public bool ChildHasSteps { get; set; }
 
     /// <summary>
-    /// The revision up to which the journal had been read when the child was last enqueued. A report of the child that
-    /// is not newer comes from an earlier run, and is ignored.
+    /// For a child job, the revision up to which the parent's journal had been read when the child was last enqueued.
+    /// An outcome of the child that is not newer comes from an earlier enqueue, and is ignored.
     /// </summary>
     public long Begun { get; set; }
 
     /// <summary>
-    /// The value of <see cref="Begun"/> when the child was last called or retried. Enqueueing the child for its undo
-    /// does not change it.
+    /// For a child job, the revision up to which the parent's journal had been read (<see cref="Begun"/>) when the
+    /// child was last called or retried. Enqueueing the child for its undo does not change it.
     /// </summary>
     public long CalledAt { get; set; }
 
@@ -122,7 +125,7 @@ internal sealed record StepRecord
 
     public string Key => KeyOf(Kind, Name);
 
-    /// <summary>Whether the call has a result or a failure to deliver to the workflow.</summary>
+    /// <summary>Whether this step, wait or child has a result or a failure to deliver to the workflow.</summary>
     public bool HasEnded => State == JobState.Done || (State == JobState.Dead && !IsCancelled);
 
     /// <summary>Whether this is a child that has not ended, or is being undone.</summary>
@@ -180,8 +183,8 @@ internal sealed record StepRecord
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
     /// <summary>
-    /// Rebuilds the record of a child that has ended, for a retry or an undo. The entry does not say whether the child
-    /// has saved a progress, so the record assumes that it has.
+    /// Rebuilds the record of a child job that has ended from this journal entry of its parent, for a retry or an undo.
+    /// The entry does not say whether the child has saved a progress, so the record assumes that it has.
     /// </summary>
     public JobRecord ChildRecord() =>
         JobRecord.Read(Child) with
@@ -192,8 +195,8 @@ internal sealed record StepRecord
         };
 
     /// <summary>
-    /// Returns this entry of a child, updated from the last record that the child wrote at <paramref name="revision"/>.
-    /// If the entry had already ended, that record is the outcome of the child's undo.
+    /// Returns this journal entry of a child job, updated from the final record that the child wrote at
+    /// <paramref name="revision"/>. If the entry had already ended, that record is the outcome of the child's undo.
     /// </summary>
     public StepRecord With(JobRecord outcome, long revision)
     {

@@ -2,7 +2,9 @@ using Loom.Store.Transactions;
 
 namespace Loom.Jobs;
 
-/// <summary>One job as a read has found it: its record, the folder of its key, and the revisions of that key.</summary>
+/// <summary>
+/// One job as a read has found it: its record, the key prefix that shows its state, and the revisions of its key.
+/// </summary>
 internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family folder, long created, long modified)
 {
     public string Id => id;
@@ -14,7 +16,8 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
     public JobState State => record.State;
 
     /// <summary>
-    /// The revision at which the job entered its folder. For a running job, this is the fencing token of its claim.
+    /// The revision at which the job's key moved to the prefix of its current state. For a running job, this is the
+    /// fencing token of its worker's claim.
     /// </summary>
     public long CreateRevision => created;
 
@@ -26,8 +29,9 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
     public Compare Unchanged => Conditions.ModRevision(Key) == modified;
 
     /// <summary>
-    /// Deserializes a job that was found in a folder. The folder decides the job's state. A job that has just become
-    /// ready gets the revision of that write as its <see cref="JobRecord.Turn"/>.
+    /// Deserializes a job that was found under the key prefix <paramref name="folder"/>, which decides the job's state.
+    /// A job that has just become ready gets the revision of that write as its age in the queue
+    /// (<see cref="JobRecord.Turn"/>).
     /// </summary>
     public static StoredJob Of(JobKeys keys, JobKeys.Family folder, string id, KeyValue pair)
     {
@@ -42,8 +46,8 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
     }
 
     /// <summary>
-    /// Returns the job, given the results of reading its key in each folder of <see cref="JobKeys.FoldersOf(string)"/>.
-    /// It returns null if no folder has it.
+    /// Returns a job, given the results of reading its id under each key prefix of
+    /// <see cref="JobKeys.FoldersOf(string)"/>. It returns null if none of them has the job.
     /// </summary>
     public static StoredJob? Of(JobKeys keys, string id, IEnumerable<KeyValue?> pairs) =>
         keys.FoldersOf(id)

@@ -17,8 +17,8 @@ namespace Loom.Jobs;
 internal static class Timetable
 {
     /// <summary>
-    /// How far the dates of two workers may differ. A stored time counts as too far ahead only beyond this margin, so
-    /// that no worker moves back a time that another has just advanced.
+    /// How far the dates of two workers may differ. A schedule's stored next time counts as too far ahead only beyond
+    /// this margin, so that no worker moves back a time that another has just advanced.
     /// </summary>
     public static readonly TimeSpan Slack = TimeSpan.FromMinutes(1);
 

@@ -73,8 +73,8 @@ internal sealed class ZonedCron(string cron, TimeZoneInfo zone)
     }
 
     /// <summary>
-    /// Returns whether a matching time is really due. It is not if the clocks were set back and have shown it before,
-    /// unless the expression is an interval.
+    /// Returns whether a time that matches the cron expression is really due. It is not if daylight saving time has set
+    /// the clocks back and they have shown it before, unless the expression is an interval.
     /// </summary>
     private bool Counts(DateTimeOffset time)
     {

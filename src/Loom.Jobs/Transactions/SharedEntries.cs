@@ -29,8 +29,8 @@ internal sealed class SharedEntries(TransactionRunner run)
     private const int MaxWaitMilliseconds = 2;
 
     /// <summary>
-    /// How many transactions are nested side by side. With two levels of this width, each transaction still has more
-    /// than half of the default limit of 128 operations.
+    /// How many transactions of a batch are nested side by side in one parent. With two levels of this width, each
+    /// transaction still has more than half of the default limit of 128 operations.
     /// </summary>
     private const int Width = 24;
 
@@ -101,8 +101,8 @@ internal sealed class SharedEntries(TransactionRunner run)
     }
 
     /// <summary>
-    /// Calls a function, and holds back the transactions that it sends until it returns. So they are batched even if a
-    /// sender is idle.
+    /// Calls a function, and holds back the transactions that it sends until it returns. So they share a log entry,
+    /// even if the first could have been sent at once.
     /// </summary>
     public T AtOnce<T>(Func<T> send)
     {
@@ -129,8 +129,8 @@ internal sealed class SharedEntries(TransactionRunner run)
     }
 
     /// <summary>
-    /// Returns all waiting transactions, or null if there are none. Unless this is a sender's first call, it also notes
-    /// that the sender's previous batch has ended.
+    /// Takes all waiting transactions as the next batch to send, or returns null if there are none. Unless
+    /// <paramref name="isFirst"/> is true, it also notes that the caller's previous batch has ended.
     /// </summary>
     private List<Waiter>? Take(bool isFirst)
     {

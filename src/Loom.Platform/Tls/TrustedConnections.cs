@@ -53,7 +53,8 @@ internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
     }
 
     /// <summary>
-    /// Waits one interval, and returns the connections that are open then. If there are none, the thread must end.
+    /// Waits until the next check of the certificates is due, and returns the connections that are open then. If there
+    /// are none, the checking thread must end.
     /// </summary>
     private Connection[] WaitForNextCheck()
     {

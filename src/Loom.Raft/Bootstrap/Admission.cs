@@ -96,7 +96,8 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     }
 
     /// <summary>
-    /// Refuses a peer that takes a place which was added without a name, if another member already has the peer's name.
+    /// Refuses a peer that connects as <paramref name="place"/>, a member that an operator added without a name, if
+    /// another member already has the peer's name.
     /// </summary>
     private Refusal? OfName(Member place, PeerHello theirs) =>
         place.Name.Length == 0 && cluster.Current.Members.Any(m => m.Name == theirs.Name)
@@ -217,16 +218,17 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             : null;
 
     /// <summary>
-    /// Returns whether the id is derived from this directory's own incarnation, so that no other directory can ever
-    /// have had it. A newcomer is added under the id that it brings, so that must hold. The id of a place in the
-    /// configuration is not good enough, because another directory may have taken the same place and voted.
+    /// Returns whether a member id is derived from the data directory's own random number
+    /// (<paramref name="incarnation"/>), so that no other directory can ever have had it. A newcomer is added under the
+    /// id that it brings, so that must hold. The id of an <see cref="UnclaimedMember"/> is not good enough, because
+    /// another directory may have taken the same id and voted.
     /// </summary>
     public static bool IsOwnId(MemberId id, string token, string name, ulong incarnation) =>
         id == InitialConfiguration.RejoinIdOf(token, name, incarnation);
 
     /// <summary>
-    /// Refuses a peer that claims a member's id with another directory than the pinned one, or while another process is
-    /// connected under that id.
+    /// Refuses a peer that claims a member's id with another data directory than the one that the configuration
+    /// records, or while another process is connected under that id.
     /// </summary>
     private Refusal? OfIncarnation(Member entry, PeerHello theirs, PeerHello? before)
     {
@@ -259,16 +261,17 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     }
 
     /// <summary>
-    /// Returns the reason for a refusal when <paramref name="emptied"/> had agreed to a proposed configuration, and
-    /// lost its directory before the cluster formed.
+    /// Returns the text that refuses a handshake because the member <paramref name="emptied"/> had agreed to a proposed
+    /// initial configuration, and lost its data directory before the cluster formed. <paramref name="witness"/> names a
+    /// member that has agreed to it too.
     /// </summary>
     private static string EmptiedTooEarly(string emptied, string witness) =>
         $"the data directory of {emptied} was emptied or replaced before the cluster had formed, and {witness} has agreed to an initial configuration with the old one; "
         + "if no member says that it is formed, stop all members, empty all data directories and start again";
 
     /// <summary>
-    /// Returns a refusal if another directory is connected under the peer's name, or if this member itself has that
-    /// name.
+    /// Returns a refusal if a member with another data directory is already connected under the peer's name, or if this
+    /// member itself has that name.
     /// </summary>
     private Refusal? Running(PeerHello theirs)
     {

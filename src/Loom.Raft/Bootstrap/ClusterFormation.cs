@@ -107,8 +107,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// A counter that grows whenever <see cref="Improved"/> may have a new result, because a peer has reported
-    /// something new, or another peer has given something up.
+    /// A counter that grows whenever the handshakes may call for a change of the configuration
+    /// (<see cref="Improved"/>), because a peer has reported something new, or another peer has given something up.
     /// </summary>
     public long Version => heard.Version + TargetsVersion;
 
@@ -174,8 +174,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// True if no member with data is in sight, so that only the host's check keeps this member from forming an empty
-    /// cluster.
+    /// True if no member with data is in sight, so that only the application's check
+    /// (<c>RaftNodeOptions.FormationCheck</c>) keeps this member from forming an empty cluster.
     /// </summary>
     public bool AwaitsCheck
     {
@@ -295,7 +295,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>True if <see cref="Problem"/> is a refusal, which has already been logged.</summary>
+    /// <summary>True if <see cref="Problem"/> is a refused handshake, which has already been logged.</summary>
     public bool IsRefused
     {
         get
@@ -338,7 +338,10 @@ internal sealed class ClusterFormation : IPeerGate
 
     private bool MayForm => refusal is null && formed.MayForm(agreement.HeldId);
 
-    /// <summary>Records the result of the host's check of whether a new cluster may form.</summary>
+    /// <summary>
+    /// Records the result of the application's check of whether a new cluster may form
+    /// (<c>RaftNodeOptions.FormationCheck</c>).
+    /// </summary>
     /// <param name="obstacle">Why this member must not form a cluster, or null if it may.</param>
     public void Checked(string? obstacle)
     {
@@ -360,8 +363,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// Records that the proposal is on disk. Every hello announces it from now on, so the host should call the peers at
-    /// once.
+    /// Records that the proposed initial configuration is on disk. Every handshake announces it from now on, so the
+    /// host should call the peers at once.
     /// </summary>
     public void Hold(Configuration proposal)
     {
@@ -458,8 +461,8 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// Returns the encoded memory of the peers for the host to write to disk, or null if nothing needs to be written
-    /// since the last call.
+    /// Returns the bytes of the file that remembers the peers' starts (<c>PeerMemory</c>), for the host to write to
+    /// disk, or null if nothing needs to be written since the last call.
     /// </summary>
     public byte[]? TakePeersToWrite()
     {

@@ -87,9 +87,9 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         cluster.IsFormed && theirs.Replaced.Contains(new(cluster.Id, LeaderNote.ProofOf(cluster.TokenHash)));
 
     /// <summary>
-    /// Returns whether this directory got into its cluster by its list of members alone, and that list describes the
-    /// caller's cluster. One address in common is not enough, because a machine may move to another cluster, or an
-    /// operator may mistype an address there.
+    /// Returns whether this data directory got into its cluster only by the list of members in its options, and that
+    /// list describes the caller's cluster. One address in common is not enough, because a machine may move to another
+    /// cluster, or an operator may mistype an address there.
     /// </summary>
     private bool CameFromFlagsOf(PeerHello theirs) =>
         cluster.Self.Id == InitialConfiguration.IdOf(cluster.Self.Token, Name)
@@ -101,7 +101,10 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
 
     private IReadOnlyList<string> UrlsOf(Member listed) => (cluster.Current.Find(listed.Id) ?? listed).PeerUrls;
 
-    /// <summary>Returns whether one of the two sides has formed, and has a place for the other.</summary>
+    /// <summary>
+    /// Returns whether this member or the peer belongs to a formed cluster that has, or is waiting for, a member with
+    /// the other's name and address.
+    /// </summary>
     /// <remarks>
     /// The members of a running cluster change, so its first list says little. Lists are compared only while a cluster
     /// forms. A stranger who knows only the token has no place, and is told nothing.
@@ -171,8 +174,8 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     }
 
     /// <summary>
-    /// Returns the advice for a newcomer whose list does not match a formed cluster. Formed members ignore their lists,
-    /// so only the newcomer's list can be changed.
+    /// Returns the advice for a newcomer whose list of initial members does not match a formed cluster. Formed members
+    /// ignore their lists, so only the newcomer's list can be changed.
     /// </summary>
     private static string OtherThanFormed(string newcomer, IReadOnlyList<Member> members, IReadOnlyList<Member> listed)
     {

@@ -37,7 +37,8 @@ internal sealed class ClusterView(MemberIdentity self, Configuration initial, In
     public Configuration Initial { get; private set; } = initial;
 
     /// <summary>
-    /// This member's peer URLs according to <see cref="Initial"/>. They count until its log has them.
+    /// This member's peer URLs according to the initial members (<see cref="Initial"/>). They are used until its log
+    /// has its URLs.
     /// </summary>
     public IReadOnlyList<string> OwnUrls => Initial.Members.FirstOrDefault(m => m.Name == Self.Name)?.PeerUrls ?? [];
 
@@ -45,8 +46,8 @@ internal sealed class ClusterView(MemberIdentity self, Configuration initial, In
     public KnownMembers Known { get; private set; } = new(initial);
 
     /// <summary>
-    /// The configuration against which peers are checked: the newest one in the log, or before formation the held
-    /// proposal, or else the list.
+    /// The configuration against which peers are checked: the newest one in the log, or before formation the proposed
+    /// initial configuration on disk, or else the members that the options list.
     /// </summary>
     public Configuration Current => IsFormed ? Known.Current : agreement.Held ?? Initial;
 

@@ -39,8 +39,8 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
         );
 
     /// <summary>
-    /// Returns the offer for a cluster that is restored from a backup. A setting of the backup is replaced only by a
-    /// value that the operator has chosen, and never by a default.
+    /// Returns the settings that this member offers for a cluster that is restored from a backup. A setting of the
+    /// backup is replaced only by a value that the operator has chosen, and never by a default.
     /// </summary>
     /// <param name="restored">The list of members, with the settings of the backup.</param>
     /// <param name="chosen">The names of the settings that the operator has chosen.</param>

@@ -26,30 +26,38 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     private readonly List<Witness> witnesses = [];
     private bool isListening = isListening;
 
-    /// <summary>How strong the claim of a cluster on this directory is, the weakest first.</summary>
+    /// <summary>
+    /// How strong the evidence is that this empty data directory belongs to a cluster that it has heard of, the weakest
+    /// first.
+    /// </summary>
     private enum Claim
     {
         /// <summary>
-        /// The cluster calls this member by its name, but this member's list or token is that of another cluster.
+        /// A member of the cluster has dialled this member by its name, but this member's list of members or its token
+        /// is that of another cluster.
         /// </summary>
         Foreign,
 
         /// <summary>
-        /// The cluster calls this member, and was formed with this member's list, or that list names no other member.
+        /// A member of the cluster has dialled this member, and the cluster was formed with this member's list of
+        /// members, or that list names no other member.
         /// </summary>
         Calls,
 
-        /// <summary>The cluster responds at an address of this member's list.</summary>
+        /// <summary>The cluster responds at an address from the list of members in this member's options.</summary>
         Listed,
     }
 
     /// <summary>
-    /// The id of this directory's cluster, by what was heard so far. It is null if no cluster was heard, or if it is
-    /// unclear which one is meant.
+    /// The id of the existing cluster to which this data directory belongs, according to the handshakes so far. It is
+    /// null if no cluster was heard, or if it is unclear which one is meant.
     /// </summary>
     public ulong? Own => Strongest() is [{ Claim: not Claim.Foreign } only] ? only.Cluster : null;
 
-    /// <summary>The id of the cluster to join. It is null until all members have had the time to call.</summary>
+    /// <summary>
+    /// The id of the existing cluster that this member should join. It is null until all members of that cluster have
+    /// had the time to dial this one.
+    /// </summary>
     public ulong? Chosen => isListening ? null : Own;
 
     /// <summary>
@@ -116,7 +124,10 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
         return callsByName && !isNewCluster ? Claim.Foreign : null;
     }
 
-    /// <summary>Returns one peer for each of the clusters with the strongest claim.</summary>
+    /// <summary>
+    /// Returns one peer for each of the clusters to which this data directory most likely belongs (the highest
+    /// <see cref="Claim"/>).
+    /// </summary>
     private Witness[] Strongest()
     {
         Claim most = witnesses.Select(witness => witness.Claim).DefaultIfEmpty().Max();

@@ -8,7 +8,9 @@ namespace Loom.Raft.Bootstrap;
 /// </summary>
 internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match, Admission admission, HeardPeers heard)
 {
-    /// <summary>Returns the verdict on a peer's hello, and the reason if the peer is refused.</summary>
+    /// <summary>
+    /// Returns whether a peer may connect, according to its handshake message, and the reason if the peer is refused.
+    /// </summary>
     /// <param name="theirs">The peer's hello.</param>
     /// <param name="news">True if a member has reported something that was not known here.</param>
     public (HelloVerdict Verdict, string Reason) Validate(PeerHello theirs, out bool news)

@@ -6,8 +6,9 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// Keeps the last hello of each admitted peer, and passes it on: to the agreement while the cluster forms, and
-/// afterwards to the memory of the peers and to their addresses. It is not thread-safe.
+/// Keeps the last handshake message (hello) of each admitted peer, and passes it on: to the
+/// <see cref="InitialAgreement"/> while the cluster forms, and afterwards to the <c>PeerMemory</c> and the
+/// <see cref="MemberAddresses"/>. It is not thread-safe.
 /// </summary>
 internal sealed class HeardPeers(
     ClusterView cluster,

@@ -44,7 +44,10 @@ internal sealed class InitialAgreement
     private readonly SortedSet<MemberId> awaited;
     private bool isAllowed;
 
-    /// <summary>Starts the agreement, or resumes it with the proposal that is on disk.</summary>
+    /// <summary>
+    /// Starts the agreement on the cluster's initial configuration, or resumes it with the proposed configuration that
+    /// is on disk.
+    /// </summary>
     /// <param name="identity">This member's identity.</param>
     /// <param name="list">The listed members, without incarnations.</param>
     /// <param name="held">The proposal on disk, or null.</param>
@@ -65,21 +68,24 @@ internal sealed class InitialAgreement
         HeldId = held is null ? 0 : IdOf(held);
     }
 
-    /// <summary>The cluster-wide settings that this member offers for the proposal.</summary>
+    /// <summary>The cluster-wide settings that this member offers for the initial configuration.</summary>
     public FirstSettings Settings { get; init; } = FirstSettings.None;
 
     /// <summary>
-    /// The proposal that is on this member's disk, or null. This member announces it, and checks other members against
-    /// it.
+    /// The proposed initial configuration that is on this member's disk, or null. This member announces it, and checks
+    /// other members against it.
     /// </summary>
     public Configuration? Held { get; private set; }
 
-    /// <summary>The cluster id of <see cref="Held"/>, or 0 if no proposal is held.</summary>
+    /// <summary>
+    /// The id of the cluster that the proposed configuration on disk (<see cref="Held"/>) would form, or 0 if there is
+    /// none.
+    /// </summary>
     public ulong HeldId { get; private set; }
 
     /// <summary>
-    /// The proposal that should replace <see cref="Held"/>, or null. The host must write and flush it, and then call
-    /// <see cref="Hold"/>.
+    /// The proposed initial configuration that should replace the one on disk (<see cref="Held"/>), or null. The host
+    /// must write and flush it, and then call <see cref="Hold"/>.
     /// </summary>
     public Configuration? Wanted { get; private set; }
 
@@ -118,8 +124,9 @@ internal sealed class InitialAgreement
     }
 
     /// <summary>
-    /// Sets whether this member may propose and form. At first it may not (rule N6). In either case it adopts the
-    /// configuration of a formed member that pins this directory, because that cluster already exists.
+    /// Sets whether this member may propose an initial configuration and form a cluster. At first it may not (rule N6).
+    /// In either case it adopts the configuration of a formed member if it records this data directory, because that
+    /// cluster already exists.
     /// </summary>
     public void Allow(bool mayForm)
     {
@@ -130,7 +137,10 @@ internal sealed class InitialAgreement
         }
     }
 
-    /// <summary>Takes a hello that was not refused, and advances the agreement.</summary>
+    /// <summary>
+    /// Takes the handshake message of a peer that was not refused, and advances the agreement on the initial
+    /// configuration.
+    /// </summary>
     public void Hear(PeerHello hello)
     {
         if (Decided is not null)
@@ -153,7 +163,9 @@ internal sealed class InitialAgreement
         Decide();
     }
 
-    /// <summary>Records that <paramref name="proposal"/> is on disk, and advances the agreement.</summary>
+    /// <summary>
+    /// Records that a proposed initial configuration is now on this member's disk, and advances the agreement on it.
+    /// </summary>
     public void Hold(Configuration proposal)
     {
         Held = proposal;
@@ -235,8 +247,9 @@ internal sealed class InitialAgreement
     }
 
     /// <summary>
-    /// Returns the proposal in a hello if it is made from this member's list, and pins both its sender and this
-    /// directory. For anything else that a peer sends, it returns null.
+    /// Returns the initial configuration that a peer proposes in its handshake, if it is made from this member's list
+    /// of members, and records the data directories of both that peer and this member. For anything else that a peer
+    /// sends, it returns null.
     /// </summary>
     private Configuration? Announced(PeerHello hello)
     {

@@ -34,7 +34,10 @@ internal sealed class KnownMembers(Configuration @base)
     /// <summary>A counter that grows whenever the result of <see cref="Targets"/> changes.</summary>
     public long Version { get; private set; } = 1;
 
-    /// <summary>The guests that have a member's name but another id, and wait to replace that member.</summary>
+    /// <summary>
+    /// The admitted peers outside the configuration (guests) that have a member's name but another id, and wait to
+    /// replace that member.
+    /// </summary>
     public IEnumerable<PeerHello> Newcomers => guests.Values.Where(g => g.ConfigurationIndex < 0);
 
     /// <summary>
@@ -86,7 +89,8 @@ internal sealed class KnownMembers(Configuration @base)
         ];
 
     /// <summary>
-    /// Returns the members with this name in the current configuration, and the guest with this name if there is one.
+    /// Returns the members with this name in the current configuration, and the admitted peer outside the configuration
+    /// (guest) with this name if there is one.
     /// </summary>
     public IEnumerable<Member> Under(string name)
     {
@@ -109,9 +113,9 @@ internal sealed class KnownMembers(Configuration @base)
         );
 
     /// <summary>
-    /// Returns whether it is still unsettled which directory owns this id, because none is pinned, or the entry that
-    /// pins one may still be lost (rule E1). A member that knows a later configuration is settled: it received that
-    /// over a channel, so it was pinned before.
+    /// Returns whether it is still unsettled which data directory owns this member id, because the configuration
+    /// records none, or the entry that records one may still be lost (rule E1). A member that knows a later
+    /// configuration is settled: it received that over a channel, so its directory was recorded before.
     /// </summary>
     /// <param name="id">The member's id.</param>
     /// <param name="claim">The configuration index that its hello states (see <see cref="ClaimOf"/>).</param>
@@ -155,7 +159,8 @@ internal sealed class KnownMembers(Configuration @base)
     }
 
     /// <summary>
-    /// Adds a guest, or replaces the guest of the same name. Returns false if there are too many guests already.
+    /// Adds a guest, which is an admitted peer that no known configuration has, or replaces the guest of the same name.
+    /// Returns false if there are too many guests already.
     /// </summary>
     public bool Welcome(PeerHello guest)
     {

@@ -26,8 +26,8 @@ internal sealed record LocalMemberState(Member Self, IReadOnlyList<string> Clien
     public bool Listens { get; init; }
 
     /// <summary>
-    /// True if this member must not propose or form a cluster until <see cref="ClusterFormation.Checked"/> allows it
-    /// (rule N6).
+    /// True if this member must not propose an initial configuration or form a cluster until the application's check
+    /// allows it through <see cref="ClusterFormation.Checked"/> (rule N6).
     /// </summary>
     public bool NeedsCheck { get; init; }
 

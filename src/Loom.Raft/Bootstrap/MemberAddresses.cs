@@ -184,8 +184,8 @@ internal sealed class MemberAddresses
 
     /// <summary>
     /// Returns whether this member, as a leader, wrote its new address to the log, and that entry has now been lost.
-    /// Its hellos named an address that its own log had, so the others do not know that it has moved, and need a new
-    /// hello.
+    /// Its handshakes named an address that its own log had, so the others do not know that it has moved, and need a
+    /// new handshake.
     /// </summary>
     public bool IsForgotten(Member? before, Configuration now) =>
         OfSelf is { } own

@@ -114,8 +114,8 @@ internal sealed class PeerResponses(
     }
 
     /// <summary>
-    /// Returns whether the dialled address was only a guess, and another member has it by now. That is not a problem of
-    /// the member that was looked for.
+    /// Returns whether the dialled address was only an alternative at which the peer might have been, and another
+    /// member has it by now. That is not a problem of the member that was looked for.
     /// </summary>
     private static bool IsWrongGuess(MemberId peer, HelloResponse response) =>
         response.IsGuess && response.Self.From != peer;
@@ -172,8 +172,9 @@ internal sealed class PeerResponses(
         );
 
     /// <summary>
-    /// Returns whether two directories came for one place, and the leader has pinned the other one. This directory has
-    /// never had a channel, so it loses nothing by joining again under an id of its own.
+    /// Returns whether two data directories came to be the same newly added member, and the leader has recorded the
+    /// other one. This directory has never had a channel for consensus, so it loses nothing by joining again under an
+    /// id of its own.
     /// </summary>
     private bool HasLostItsPlace(PeerHello theirs) =>
         theirs.Leader == theirs.From

@@ -42,7 +42,9 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
         _ = unformed.Remove(formed.Name);
     }
 
-    /// <summary>Records the hello of a listed member that has not formed.</summary>
+    /// <summary>
+    /// Records the handshake of a member that the options list, and whose data directory belongs to no cluster yet.
+    /// </summary>
     public void HearUnformed(PeerHello theirs) => unformed[theirs.Name] = theirs.Incarnation;
 
     /// <summary>
@@ -61,7 +63,10 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
         }
     }
 
-    /// <summary>Returns how to join this cluster, or null if the directory must still wait.</summary>
+    /// <summary>
+    /// Returns the ids and the configuration with which this empty data directory joins the given cluster, or null if
+    /// it must still wait.
+    /// </summary>
     public JoinDecision? DecisionFor(ulong cluster) =>
         Newest(cluster) is { } newest && Missing(newest) is null ? Decide(newest) : null;
 
@@ -141,9 +146,9 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     }
 
     /// <summary>
-    /// Returns the place that was added for this directory while the cluster was running, or null. A place from the
-    /// initial list does not count, because a directory that must not keep its listed id would get that very id from
-    /// it.
+    /// Returns the member that an operator added for this data directory while the cluster was running
+    /// (<see cref="UnclaimedMember"/>), or null. A member from the initial list does not count, because a directory
+    /// that must not keep its listed id would get that very id from it.
     /// </summary>
     private Member? PlaceIn(Configuration configuration) =>
         UnclaimedMember.For(configuration, identity.Name, self.PeerUrls) is { } place && place.Id != identity.Id

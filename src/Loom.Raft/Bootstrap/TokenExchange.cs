@@ -23,13 +23,14 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
     public string? Learned { get; private set; }
 
     /// <summary>
-    /// Returns the token hash for a hello to this peer: the hash that the peer has offered, or else this member's own.
+    /// Returns the hash of the cluster token to send in a handshake with this peer: the hash that the peer has offered,
+    /// or else this member's own.
     /// </summary>
     public ulong HashFor(MemberId peer) => offered.GetValueOrDefault(peer, cluster.TokenHash);
 
     /// <summary>
-    /// Returns the response to a caller that offers the hash of a token or asks for the token, or null if it does
-    /// neither.
+    /// Returns the response to a peer whose handshake offers the hash of the cluster token, or asks for the token
+    /// itself. Returns null if it does neither.
     /// </summary>
     public HelloResponse? Respond(PeerHello theirs)
     {
@@ -52,7 +53,8 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
     }
 
     /// <summary>
-    /// Takes the token with which a listed member has responded, if it matches the hash that this peer had offered.
+    /// Learns the cluster token with which a listed member has responded, if it matches the hash that this peer had
+    /// offered.
     /// </summary>
     public void Hear(MemberId peer, string token)
     {
@@ -74,8 +76,9 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         && ClusterMatch.HasPlace(cluster.Current, theirs.Name, theirs.PeerUrls);
 
     /// <summary>
-    /// Returns the listed member whose hello offers this member the hash of a token, or null. Its address must match as
-    /// well as its name, because another cluster may have the same names and still call this address.
+    /// Returns the member from the options' list that has sent this handshake, if it offers the hash of the cluster
+    /// token that this member lacks, and otherwise null. Its address must match as well as its name, because another
+    /// cluster may have the same names and still call this address.
     /// </summary>
     private Member? OfferedBy(PeerHello theirs) =>
         seeking

@@ -7,8 +7,8 @@ namespace Loom.Raft.Bootstrap;
 internal static class UnclaimedMember
 {
     /// <summary>
-    /// Returns the place that waits for a member of this name, or else a place without a name at one of these
-    /// addresses. Returns null if there is none.
+    /// Returns the added member that has this name and for which no data directory has connected yet, or else such a
+    /// member without a name at one of these addresses. Returns null if there is none.
     /// </summary>
     public static Member? For(Configuration configuration, string name, IReadOnlyList<string> peerUrls) =>
         configuration.Members.FirstOrDefault(m => IsOpen(m) && m.Name == name)

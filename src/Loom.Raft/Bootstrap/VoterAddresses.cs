@@ -15,17 +15,19 @@ namespace Loom.Raft.Bootstrap;
 internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
 {
     /// <summary>
-    /// The hello of the responding member that knows the newest configuration, from which the addresses are taken. It
-    /// is null if none was needed.
+    /// The handshake message of the responding member that knows the newest configuration, from which the voters'
+    /// addresses are taken. It is null if none was needed.
     /// </summary>
     public PeerHello? Guide { get; private set; } = guide;
 
-    /// <summary>A counter that grows when <see cref="Guide"/> changes.</summary>
+    /// <summary>
+    /// A counter that grows when the voters' addresses are taken from a newer handshake (<see cref="Guide"/>).
+    /// </summary>
     public long Version { get; private set; }
 
     /// <summary>
-    /// Takes the hello of a formed member of this cluster as the guide, if its configuration is the newest so far and
-    /// is still needed.
+    /// Takes the voters' addresses from the handshake of a formed member of this cluster, if its configuration is the
+    /// newest so far and is still needed.
     /// </summary>
     public void Hear(PeerHello theirs)
     {
@@ -37,8 +39,8 @@ internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
     }
 
     /// <summary>
-    /// Returns these targets together with the guide's voters that they lack. A voter that the guide has at another
-    /// address gets that as its second address.
+    /// Returns the peers to dial: the known ones, and the other voters that a member's handshake has named
+    /// (<see cref="Guide"/>). A known voter that has another address there gets that as its second address.
     /// </summary>
     public IReadOnlyList<PeerTarget> Complete(IReadOnlyList<PeerTarget> known)
     {
@@ -68,8 +70,8 @@ internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
         && member.Name != cluster.Self.Name;
 
     /// <summary>
-    /// Returns whether this hello is still of use. It is not once this member's own log says that it has joined, or
-    /// knows as new a configuration as the hello.
+    /// Returns whether the voters' addresses in this handshake message are still of use. They are not once this
+    /// member's own log says that it has joined, or knows as new a configuration as that message.
     /// </summary>
     private bool Helps(PeerHello theirs) =>
         !cluster.IsFormed

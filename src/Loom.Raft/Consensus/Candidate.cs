@@ -2,7 +2,7 @@ using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>How a count of votes or of pre-votes stands.</summary>
+/// <summary>Whether a candidate has won or lost its votes or pre-votes so far, or the result is still open.</summary>
 internal enum ElectionResult
 {
     /// <summary>So many voters have refused that the rest cannot be enough.</summary>
@@ -31,7 +31,10 @@ internal sealed class Candidate(CoreState state, Follower follower)
     private readonly List<VoteResponse> grants = [];
     private long[] preVotes = [];
 
-    /// <summary>The tally of this member's election in the current term. It is empty if there is no such election.</summary>
+    /// <summary>
+    /// Each member's answer in this member's election of the current term, by position in the configuration. It is
+    /// empty if there is no such election.
+    /// </summary>
     private long[] votes = [];
 
     /// <summary>The votes that other voters have given this member in its last election.</summary>
@@ -43,7 +46,10 @@ internal sealed class Candidate(CoreState state, Follower follower)
     /// </summary>
     public ElectionResult PreVoteResult => (ElectionResult)Math.Sign(state.Quorum.Reached(preVotes));
 
-    /// <summary>The result of the votes so far. A majority is enough, because it meets every quorum that has committed (rule E5).</summary>
+    /// <summary>
+    /// The result of the votes so far. A majority is enough, because it meets every quorum that has committed (rule
+    /// E5).
+    /// </summary>
     public ElectionResult VoteResult => (ElectionResult)Math.Sign(state.Quorum.Elected(votes));
 
     /// <summary>
@@ -53,7 +59,9 @@ internal sealed class Candidate(CoreState state, Follower follower)
     /// </summary>
     public bool CountsVotes => votes.Length > 0;
 
-    /// <summary>Asks the other voters whether they would elect this member. No term changes by that (rule E2).</summary>
+    /// <summary>
+    /// Asks the other voters whether they would elect this member. No term changes by that (rule E2).
+    /// </summary>
     public void AskPreVotes()
     {
         preVotes = OwnVoteAlone();
@@ -74,7 +82,9 @@ internal sealed class Candidate(CoreState state, Follower follower)
         rivals.ForEach(rival => CountAsPreVote(rival.Request));
     }
 
-    /// <summary>Asks the other voters for their votes. The caller has saved the new term, with this member's vote for itself.</summary>
+    /// <summary>
+    /// Asks the other voters for their votes. The caller has saved the new term, with this member's vote for itself.
+    /// </summary>
     public void AskVotes(bool isTransfer)
     {
         votes = OwnVoteAlone();
@@ -94,10 +104,15 @@ internal sealed class Candidate(CoreState state, Follower follower)
         }
     }
 
-    /// <summary>Ends the count, because this member now leads or follows. A vote that still arrives changes nothing.</summary>
+    /// <summary>
+    /// Stops counting the votes of this member's election, because this member now leads or follows. A vote that still
+    /// arrives changes nothing.
+    /// </summary>
     public void StopCountingVotes() => votes = [];
 
-    /// <summary>Remembers another voter's request for pre-votes. It may arrive before this member suspects the leader itself.</summary>
+    /// <summary>
+    /// Remembers another voter's request for pre-votes. It may arrive before this member suspects the leader itself.
+    /// </summary>
     public void OnRival(PreVoteRequest request)
     {
         rivals.RemoveAll(rival => rival.Request.From == request.From || !IsCurrent(rival));
@@ -122,7 +137,10 @@ internal sealed class Candidate(CoreState state, Follower follower)
         }
     }
 
-    /// <summary>Returns the number of voters that should campaign before this one (rule E3). The former leader is not one of them.</summary>
+    /// <summary>
+    /// Returns the number of voters that should campaign before this one (rule E3). The former leader is not one of
+    /// them.
+    /// </summary>
     public int CountBetterSuccessors() =>
         OtherVoters().Count(voter => voter != follower.LastLeader && GoesFirst(voter));
 
@@ -154,16 +172,24 @@ internal sealed class Candidate(CoreState state, Follower follower)
         }
     }
 
-    /// <summary>Returns a positive number if this log is more up to date than the rival's, and 0 if both end alike.</summary>
+    /// <summary>
+    /// Returns a positive number if this log is more up to date than the rival's, and 0 if both end alike.
+    /// </summary>
     private int CompareLogWith(PreVoteRequest rival) =>
         (state.Log.LastTerm, state.Log.LastIndex).CompareTo((rival.LastTerm, rival.LastIndex));
 
-    /// <summary>Returns whether a request is about the next term, is recent, and came after the leader was last heard.</summary>
+    /// <summary>
+    /// Returns whether another voter's request for pre-votes is about the next term, is recent, and came after the
+    /// leader was last heard.
+    /// </summary>
     private bool IsCurrent((PreVoteRequest Request, long At) rival) =>
         rival.Request.Term == state.Term + 1
         && rival.At >= Math.Max(follower.HeardAt, state.Now - (state.ElectionTimeout / 2));
 
-    /// <summary>Records an answer. Returns false, and records nothing, if the sender is no member or has answered before.</summary>
+    /// <summary>
+    /// Records in <paramref name="tally"/> whether a voter has granted its vote or pre-vote. Returns false, and records
+    /// nothing, if the sender is no member or has answered before.
+    /// </summary>
     private bool TryCount(long[] tally, MemberId voter, bool isGranted)
     {
         int position = state.Quorum.PositionOf(voter);

@@ -50,8 +50,8 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
     }
 
     /// <summary>
-    /// Adds the time since the last confirmed round, because a quorum has confirmed another one. At most one election
-    /// timeout counts, so a long pause of the leader does not.
+    /// Advances the cluster time by the time since a quorum last confirmed a round of heartbeats, because it has now
+    /// confirmed another one. At most one election timeout counts, so a long pause of the leader does not.
     /// </summary>
     public void Confirmed(long now)
     {

@@ -13,7 +13,7 @@ namespace Loom.Raft.Consensus;
 /// </remarks>
 internal sealed class CommitCounter(CoreState state)
 {
-    /// <summary>The configuration to whose positions <see cref="matches"/> belongs.</summary>
+    /// <summary>The configuration whose member positions index <see cref="matches"/>.</summary>
     private CommitQuorum? quorum;
 
     /// <summary>
@@ -22,14 +22,14 @@ internal sealed class CommitCounter(CoreState state)
     private long[] matches = [];
 
     /// <summary>
-    /// The highest index that this member may commit by its own count. Up to there its log equals the leader's, and the
-    /// leader makes linearizable reads wait (rule R1).
+    /// The highest index that this member may commit by counting the voters' flushes itself. Up to there its log equals
+    /// the leader's, and the leader makes linearizable reads wait (rule R1).
     /// </summary>
     private long countable;
 
     /// <summary>
-    /// Drops all reports at a change of term, because a match with the former leader says nothing about the new
-    /// leader's log.
+    /// Drops the voters' reports of their flushes at a change of term, because a match with the former leader says
+    /// nothing about the new leader's log.
     /// </summary>
     public void Forget()
     {
@@ -37,7 +37,10 @@ internal sealed class CommitCounter(CoreState state)
         Array.Clear(matches);
     }
 
-    /// <summary>Allows counting up to the last index of an accepted append that names counters.</summary>
+    /// <summary>
+    /// Lets this follower commit entries up to an index by counting the voters' flushes itself. The index is the last
+    /// one of an accepted append in which the leader names followers that do so.
+    /// </summary>
     public void Allow(long index)
     {
         countable = Math.Max(countable, index);
@@ -52,8 +55,9 @@ internal sealed class CommitCounter(CoreState state)
     }
 
     /// <summary>
-    /// Commits the highest countable entry that a quorum has flushed, if that entry is of this term. An entry of an
-    /// earlier term could still be overwritten (rule E5, and figure 8 of the Raft paper).
+    /// Commits the highest entry that a quorum has flushed and that this follower may commit by itself, if that entry
+    /// is of this term. An entry of an earlier term could still be overwritten (rule E5, and figure 8 of the Raft
+    /// paper).
     /// </summary>
     public void Count()
     {
@@ -73,8 +77,9 @@ internal sealed class CommitCounter(CoreState state)
     }
 
     /// <summary>
-    /// Returns the highest index that may be counted now, or 0 while this log holds an uncommitted configuration. So
-    /// the newest configuration is in force at each counted entry, and only a leader commits a configuration (rule E4).
+    /// Returns the highest index that this follower may now commit by counting the voters' flushes itself, or 0 while
+    /// this log holds an uncommitted configuration. So the newest configuration is in force at each counted entry, and
+    /// only a leader commits a configuration (rule E4).
     /// </summary>
     private long Limit()
     {

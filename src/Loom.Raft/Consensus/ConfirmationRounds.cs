@@ -13,12 +13,12 @@ internal sealed class ConfirmationRounds
 
     private readonly long[] sentAt = new long[MaxRemembered];
 
-    /// <summary>The number of the newest round that was sent.</summary>
+    /// <summary>The number of the newest round of heartbeats that was sent.</summary>
     public long Sent { get; private set; }
 
     /// <summary>
-    /// The number of the newest confirmed round. At the start of a term, it is the number before the term's first
-    /// round.
+    /// The number of the newest round of heartbeats that a quorum has responded to. At the start of a term, it is the
+    /// number before the term's first round.
     /// </summary>
     public long Confirmed { get; private set; }
 
@@ -27,7 +27,8 @@ internal sealed class ConfirmationRounds
     public bool AllConfirmed => Confirmed >= Sent;
 
     /// <summary>
-    /// Starts the first round of a term. Responses to the rounds of earlier terms confirm nothing from now on.
+    /// Starts the first round of heartbeats in a term. Responses to the rounds of earlier terms confirm nothing from
+    /// now on.
     /// </summary>
     public void Begin(long now)
     {
@@ -43,7 +44,8 @@ internal sealed class ConfirmationRounds
     }
 
     /// <summary>
-    /// Notes that a quorum has responded to a round, and returns whether that round was unconfirmed until now.
+    /// Notes that a quorum has responded to a round of heartbeats, and returns whether that round was unconfirmed until
+    /// now.
     /// </summary>
     public bool Confirm(long round)
     {
@@ -56,7 +58,9 @@ internal sealed class ConfirmationRounds
         return true;
     }
 
-    /// <summary>Returns the time since a round was sent, in ns, or -1 if that round is unknown or too old.</summary>
+    /// <summary>
+    /// Returns the time since a round of heartbeats was sent, in ns, or -1 if that round is unknown or too old.
+    /// </summary>
     public long Age(long round, long now) =>
         round <= 0 || round > Sent || Sent - round >= MaxRemembered ? -1 : now - sentAt[round % MaxRemembered];
 }

@@ -160,9 +160,9 @@ internal sealed class CoreState(
     public void Promise(long duration) => PromisedUntil = Math.Max(PromisedUntil, Now + duration);
 
     /// <summary>
-    /// Makes the longest possible promise at a start, because the previous process may have promised a moment ago (rule
-    /// G1). That was under a configuration of this log. A configuration can be skipped if a later one is committed,
-    /// because all its leases have ended by then (rule G5).
+    /// Promises at a start to elect no other leader for the longest duration of a read lease, because the previous
+    /// process may have promised a moment ago (rule G1). That was under a configuration of this log. A configuration
+    /// can be skipped if a later one is committed, because all its leases have ended by then (rule G5).
     /// </summary>
     public void RecoverPromise()
     {

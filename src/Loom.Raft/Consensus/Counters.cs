@@ -16,27 +16,28 @@ namespace Loom.Raft.Consensus;
 internal sealed class Counters(CoreState state, LeaderLeases leases)
 {
     /// <summary>
-    /// The number of members that an append can name as counters, with one bit each. A member at a later position waits
-    /// for the commit notice.
+    /// The number of members that an append can name as counters (followers that detect a commit themselves), with one
+    /// bit each. A member at a later position waits for the commit notice.
     /// </summary>
     public const int MaxPositions = 64;
 
     private long[] near = [];
 
     /// <summary>
-    /// The highest index that a counter may have committed in this term. A counter may acknowledge it before the leader
-    /// knows, so linearizable reads must wait for it (rule R1).
+    /// The highest index that a follower may have committed in this term by counting the voters' flushes itself. That
+    /// follower may acknowledge it before the leader knows, so linearizable reads must wait for it (rule R1).
     /// </summary>
     public long Countable { get; private set; }
 
     /// <summary>
-    /// Resets <see cref="Countable"/> for a new term. All that was counted before lies below the term's first entry.
+    /// Resets the index that followers may have committed by themselves (<see cref="Countable"/>) for a new term. All
+    /// that they have committed before lies below the term's first entry.
     /// </summary>
     public void Begin() => Countable = 0;
 
     /// <summary>
-    /// Makes a member a counter for the proposals that it has just forwarded, if that saves time. Call it after they
-    /// are appended, and before they are sent.
+    /// Lets a follower detect by itself when the proposals that it has just forwarded are committed, if that saves
+    /// time. Call it after they are appended, and before they are sent.
     /// </summary>
     public void Proposed(Progress sender, ReadOnlySpan<Progress> members)
     {
@@ -53,8 +54,8 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
     }
 
     /// <summary>
-    /// Returns the counters that an append must name, as bits by position. If there is any, the append's entries become
-    /// countable.
+    /// Returns the followers that may detect the commit of an append's entries by themselves, as bits by position,
+    /// which the append must name. If there is any, <see cref="Countable"/> rises to the append's last entry.
     /// </summary>
     /// <param name="members">The progress of all members, by position.</param>
     /// <param name="previous">The index before the first entry of the append.</param>

@@ -3,7 +3,9 @@ namespace Loom.Raft.Consensus;
 /// <summary>A request of a member that wants to lead. It describes the end of that member's log.</summary>
 internal abstract record CampaignRequest(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
-    /// <summary>The index of the last entry in the sender's log. A voter whose log is more up to date refuses.</summary>
+    /// <summary>
+    /// The index of the last entry in the sender's log. A voter whose log is more up to date refuses.
+    /// </summary>
     public long LastIndex { get; init; }
 
     /// <summary>The term of the entry at <see cref="LastIndex"/>.</summary>
@@ -39,7 +41,9 @@ internal sealed record VoteRequest(MemberId From, MemberId To, long Term) : Camp
     public bool IsTransfer { get; init; }
 }
 
-/// <summary>Answers a <see cref="VoteRequest"/>. A grant leaves only after the voter has flushed its vote (rule L8).</summary>
+/// <summary>
+/// Answers a <see cref="VoteRequest"/>. A grant leaves only after the voter has flushed its vote (rule L8).
+/// </summary>
 internal sealed record VoteResponse(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
     public bool IsGranted { get; init; }
@@ -57,14 +61,19 @@ internal sealed record VoteResponse(MemberId From, MemberId To, long Term) : Mes
 /// <summary>The leader orders a voter to campaign at once, in order to transfer leadership to it (rule E6).</summary>
 internal sealed record TimeoutNow(MemberId From, MemberId To, long Term) : Message(From, To, Term);
 
-/// <summary>What a periodic <see cref="Heartbeat"/> tells a member, so that it is prepared for the leader's death (rule E3).</summary>
+/// <summary>
+/// What a periodic <see cref="Heartbeat"/> tells a member, so that it is prepared for the leader's death (rule E3).
+/// </summary>
 /// <param name="Predecessors">The voters that should campaign before the receiver, with one bit for each position in
 /// the configuration.</param>
 /// <param name="FalseSilence">The leader's <see cref="Suspicions.FalseSilence"/>, in nanoseconds. If the election of
 /// this leader was a false alarm, the followers learn from it to wait longer.</param>
 internal sealed record FailoverPlan(ulong Predecessors, long FalseSilence);
 
-/// <summary>What a member answers to a <see cref="FailoverPlan"/>. The leader ranks its successors by it.</summary>
+/// <summary>
+/// A member's response to a <see cref="FailoverPlan"/>: how soon it would notice the leader's death and reach a quorum.
+/// The leader ranks its possible successors by it.
+/// </summary>
 /// <param name="SuspicionTimeout">The silence after which the member would suspect the leader, in nanoseconds.</param>
 /// <param name="RoundTrip">The member's <see cref="QuorumRoundTrip"/>, in nanoseconds.</param>
 internal sealed record FailoverReport(long SuspicionTimeout, long RoundTrip);

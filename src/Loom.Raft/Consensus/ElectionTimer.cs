@@ -52,8 +52,8 @@ internal sealed class ElectionTimer(CoreState state)
     private long Exchange => RoundTrip + state.FlushTime + state.Options.HeartbeatNanoseconds;
 
     /// <summary>
-    /// The factor, from 1 to 32, by which the bounds of the waits grow after many failed elections. With a fixed bound,
-    /// no election could ever end on disks that need longer than that.
+    /// The factor, from 1 to 32, by which the upper bounds of the election timer's waits grow after many failed
+    /// elections. With a fixed bound, no election could ever end on disks that need longer than that.
     /// </summary>
     private long Stretch => 1L << Math.Clamp(elections - QuickElections, 0, 5);
 
@@ -128,8 +128,8 @@ internal sealed class ElectionTimer(CoreState state)
         );
 
     /// <summary>
-    /// Returns a random extra wait in ns, or 0 for the first election. After a failed election the members may disagree
-    /// on their order, so chance must break the tie.
+    /// Returns a random extra wait before this member campaigns, in ns, or 0 for the first election. After a failed
+    /// election the members may disagree on their order, so chance must break the tie.
     /// </summary>
     public long DrawJitter() => elections == 0 ? 0 : state.Random.Below(1 + HeadStart(1));
 

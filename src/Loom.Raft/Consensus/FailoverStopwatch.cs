@@ -8,7 +8,9 @@ namespace Loom.Raft.Consensus;
 /// </summary>
 internal sealed class FailoverStopwatch(CoreState state, Follower follower)
 {
-    /// <summary>When this member first asked for pre-votes since it last heard a leader, or null if it has not.</summary>
+    /// <summary>
+    /// When this member first asked for pre-votes since it last heard a leader, or null if it has not.
+    /// </summary>
     private long? suspectedAt;
 
     /// <summary>
@@ -43,7 +45,9 @@ internal sealed class FailoverStopwatch(CoreState state, Follower follower)
         }
     }
 
-    /// <summary>Notes the election of this member. A transfer, a first election and a re-election are no failover.</summary>
+    /// <summary>
+    /// Notes the election of this member. A transfer, a first election and a re-election are no failover.
+    /// </summary>
     public void OnElected()
     {
         MemberId former = follower.LastLeader;

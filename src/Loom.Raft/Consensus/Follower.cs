@@ -17,7 +17,8 @@ namespace Loom.Raft.Consensus;
 /// <list type="bullet">
 /// <item>The follower commits only what it has verified against the leader of this term. Beyond that, an index that
 /// the leader calls committed may hold a different entry here.</item>
-/// <item>It tells the leader that it has an entry only after the flush, because the leader counts on that (rule L8).</item>
+/// <item>It tells the leader that it has an entry only after the flush, because the leader counts on that (rule
+/// L8).</item>
 /// <item>It never cuts a committed entry. A leader that demands it has lost acknowledged writes, and this member
 /// stops with an error.</item>
 /// </list>
@@ -28,7 +29,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     private readonly CommitCounter counter = new(state);
     private readonly FollowerLease lease = new(state);
 
-    /// <summary>The index up to which this log is known to equal that of this term's leader, whether flushed or not.</summary>
+    /// <summary>
+    /// The index up to which this log is known to equal that of this term's leader, whether flushed or not.
+    /// </summary>
     private long verified;
 
     /// <summary>The highest index that this term's leader has reported as flushed in its own log.</summary>
@@ -36,8 +39,8 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     /// <summary>
     /// The index up to which the leader's own disk surely holds the log. We remember it so that we can refuse that
-    /// member if it comes back with a shorter log, for example from an old disk image (rule E1). Only the committed part
-    /// counts, because a later leader may rightly truncate the rest.
+    /// member if it comes back with a shorter log, for example from an old disk image (rule E1). Only the committed
+    /// part counts, because a later leader may rightly truncate the rest.
     /// </summary>
     public long LeaderHolds => Math.Min(leaderFlushed, state.Commit);
 
@@ -95,7 +98,10 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         }
     }
 
-    /// <summary>Learns the leader's commit index, and confirms the heartbeat's round if it starts one.</summary>
+    /// <summary>
+    /// Learns the leader's commit index, and responds if the heartbeat asks for a confirmation of the leader (it has a
+    /// round number).
+    /// </summary>
     public void OnHeartbeat(Heartbeat heartbeat)
     {
         if (heartbeat.PromiseDuration > 0)
@@ -126,7 +132,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         }
     }
 
-    /// <summary>Counts another voter's flush, so that this member can commit without waiting for the leader (rule E9).</summary>
+    /// <summary>
+    /// Counts another voter's flush, so that this member can commit without waiting for the leader (rule E9).
+    /// </summary>
     public void OnReport(AppendAccepted report)
     {
         if (report.From == state.Leader)
@@ -137,7 +145,10 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         counter.OnReport(report.From, report.Match);
     }
 
-    /// <summary>Counts a flush of this member's own log (rule E9).</summary>
+    /// <summary>
+    /// Checks after a flush of this member's own log whether a quorum now has further entries, so that it can commit
+    /// them without waiting for the leader (rule E9).
+    /// </summary>
     public void Flushed() => counter.Count();
 
     /// <summary>
@@ -178,7 +189,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         }
     }
 
-    /// <summary>Asks the leader for a read index. It refuses at once if no leader is known, or too many requests wait.</summary>
+    /// <summary>
+    /// Asks the leader for a read index. It refuses at once if no leader is known, or too many requests wait.
+    /// </summary>
     public void RequestRead(ulong requestId)
     {
         if (state.Leader.IsNone || reads.IsFull)
@@ -199,7 +212,8 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     public void OnReadIndexResponse(ReadIndexResponse response)
     {
-        // Request ids start again with each process. A response to an earlier process may name too old an index (rule R1).
+        // Request ids start again with each process. A response to an earlier process may name too old an index (rule
+        // R1).
         if (response.Incarnation == state.Options.Incarnation && reads.Remove(response.RequestId))
         {
             state.Output.Reads.Add(new ReadResponse(response.RequestId, response.ReadIndex));
@@ -212,7 +226,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     public void OnLeaseRecall(ReadLeaseRecall recall) => lease.OnRecall(recall);
 
-    /// <summary>Forgets all that was true of the last term's leader. The next leader may have a different log.</summary>
+    /// <summary>
+    /// Forgets all that was true of the last term's leader. The next leader may have a different log.
+    /// </summary>
     public void ForgetVerified()
     {
         verified = 0;
@@ -236,8 +252,8 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     }
 
     /// <summary>Brings the next election forward, because the failure detector suspects the leader (rule E2).</summary>
-    /// <param name="isDisconnected">True if the leader's connection has ended, and the member acts at once. If the leader
-    /// is only silent, the member first waits longer than its recent false alarms have lasted.</param>
+    /// <param name="isDisconnected">True if the leader's connection has ended, and the member acts at once. If the
+    /// leader is only silent, the member first waits longer than its recent false alarms have lasted.</param>
     public void SuspectLeader(bool isDisconnected)
     {
         timer.Shorten(isDisconnected ? state.Now : HeardAt + state.Suspicions.MinSilence);
@@ -254,7 +270,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         }
     }
 
-    /// <summary>Changes the known leader. Reads that wait for the former one are refused, so that they ask the new one.</summary>
+    /// <summary>
+    /// Changes the known leader. Reads that wait for the former one are refused, so that they ask the new one.
+    /// </summary>
     public void SetLeader(MemberId leader)
     {
         if (leader != state.Leader)
@@ -273,7 +291,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         timer.HearLeader();
     }
 
-    /// <summary>Handles the deadlines that have passed: those of read requests, and that of the leader's silence.</summary>
+    /// <summary>
+    /// Handles the deadlines that have passed: those of read requests, and that of the leader's silence.
+    /// </summary>
     public void Wake()
     {
         reads.Refuse(state.Now, state.Output.Reads);
@@ -283,9 +303,12 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         }
     }
 
-    /// <summary>Returns whether this log has the entry before those of the request, or a snapshot that covers it.</summary>
+    /// <summary>
+    /// Returns whether this log has the entry before those of the request, or a snapshot that covers it.
+    /// </summary>
     /// <param name="request">The leader's request.</param>
-    /// <param name="skip">The number of the request's entries that a snapshot or a checkpoint has already replaced here.</param>
+    /// <param name="skip">The number of the request's entries that a snapshot or a checkpoint has already replaced
+    /// here.</param>
     private bool HasPreviousEntry(AppendRequest request, out int skip)
     {
         long baseIndex = state.Log.Log.BaseIndex;
@@ -300,8 +323,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     }
 
     /// <summary>
-    /// Returns the position of the first entry that this log does not have yet. Entries that it has must not be written
-    /// again: the request may be a late one, and writing would cut off newer entries that we have acknowledged (rule L7).
+    /// Returns the position in <paramref name="entries"/>, from <paramref name="skip"/> on, of the first entry that
+    /// this log does not have yet. Entries that it has must not be written again: the request may be a late one, and
+    /// writing would cut off newer entries that we have acknowledged (rule L7).
     /// </summary>
     private int SkipHeld(IReadOnlyList<Entry> entries, int skip)
     {
@@ -313,7 +337,10 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         return skip;
     }
 
-    /// <summary>Writes the entries from a position on, and cuts off whatever the log had at their indexes or after them.</summary>
+    /// <summary>
+    /// Appends the leader's entries to the log, except for the first <paramref name="skip"/> of them, and cuts off
+    /// whatever the log had at their indexes or after them.
+    /// </summary>
     private void Append(IReadOnlyList<Entry> entries, int skip)
     {
         long first = entries[skip].Index;

@@ -5,14 +5,15 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// What a member does while it leads: it appends proposals to its log, sends them to the other members, and decides when
-/// they are committed.
+/// What a member does while it leads: it appends proposals to its log, sends them to the other members, and decides
+/// when they are committed.
 /// </summary>
 /// <remarks>
-/// <para>A write may be acknowledged only when no crash and no later election can take it away. An entry is safe in that
-/// sense, or <i>committed</i>, once a quorum of the voters has flushed it: the next leader needs the vote of one of
-/// them, and gets that vote only if it has the entry too. <see cref="AdvanceCommit"/> has the exact rule. To follow a
-/// write, read <see cref="Propose"/>, <see cref="OnAppendAccepted"/> and then that method.</para>
+/// <para>A write may be acknowledged only when no crash and no later election can take it away. An entry is safe in
+/// that sense, or <i>committed</i>, once a quorum of the voters has flushed it, or a later entry, and that entry is of
+/// the leader's own term: the next leader needs the vote of one of them, and gets that vote only if it has the entry
+/// too. <see cref="AdvanceCommit"/> has the exact rule. To follow a write, read <see cref="Propose"/>,
+/// <see cref="OnAppendAccepted"/> and then that method.</para>
 /// <para>Invariants:</para>
 /// <list type="bullet">
 /// <item>A leader only adds to its log. It never changes or cuts an entry.</item>
@@ -145,9 +146,13 @@ internal sealed class Leader
         budget.Clear();
     }
 
-    /// <summary>Appends proposals to the log and sends them out. <see cref="Output.Proposals"/> gets the index or the refusal of each.</summary>
+    /// <summary>
+    /// Appends proposals to the log and sends them out. <see cref="Output.Proposals"/> gets the index or the refusal of
+    /// each.
+    /// </summary>
     /// <param name="items">The proposals.</param>
-    /// <param name="senders">The other members that wait for some of them. A far one may count the commit itself (rule E9).</param>
+    /// <param name="senders">The other members that wait for some of them. A far one may count the commit itself (rule
+    /// E9).</param>
     public void Propose(IReadOnlyList<ProposalItem> items, IReadOnlyList<MemberId> senders)
     {
         if (!proposals.Append(items))
@@ -185,7 +190,9 @@ internal sealed class Leader
         return true;
     }
 
-    /// <summary>Notes how far a member has flushed the log, commits what a quorum now has, and sends the member more.</summary>
+    /// <summary>
+    /// Notes how far a member has flushed the log, commits what a quorum now has, and sends the member more.
+    /// </summary>
     public void OnAppendAccepted(AppendAccepted accepted)
     {
         if (replicator.Find(accepted.From) is not { } member)
@@ -235,7 +242,10 @@ internal sealed class Leader
         }
     }
 
-    /// <summary>Counts a member's confirmation of a round, and sends it again whatever may have been lost.</summary>
+    /// <summary>
+    /// Notes that a member has responded to a round of heartbeats, and resends to that member whatever may have been
+    /// lost.
+    /// </summary>
     public void OnHeartbeatResponse(HeartbeatResponse response)
     {
         if (replicator.Find(response.From) is not { } member)
@@ -320,13 +330,20 @@ internal sealed class Leader
     /// <summary>Notes a sign of life from a peer.</summary>
     public void Heard(MemberId peer) => replicator.Find(peer)?.Heard(state.Now);
 
-    /// <summary>Counts a flush of the leader's own log, which may complete a quorum.</summary>
+    /// <summary>
+    /// Tries to raise the commit index after a flush of the leader's own log, which may complete a quorum.
+    /// </summary>
     public void Flushed() => AdvanceCommit();
 
-    /// <summary>Notes that this member has applied up to an index, which makes room for more proposals (rule P5).</summary>
+    /// <summary>
+    /// Notes that this member has applied up to an index, which makes room for more proposals (rule P5).
+    /// </summary>
     public void Applied(long index) => budget.Applied(index);
 
-    /// <summary>Stops counting on a member that the failure detector suspects, until that member is heard again.</summary>
+    /// <summary>
+    /// Stops counting a member towards the quorum that this leader hears, because the failure detector suspects it.
+    /// That lasts until that member is heard again.
+    /// </summary>
     public void Suspect(PeerSuspected suspected)
     {
         if (suspected.Peer == state.Self || replicator.Find(suspected.Peer) is not { } member)
@@ -344,7 +361,10 @@ internal sealed class Leader
     /// <inheritdoc cref="LeadershipTransfer.Begin"/>
     public void BeginTransfer(MemberId target) => transfer.Begin(target);
 
-    /// <summary>Runs before each event that the core handles as the leader.</summary>
+    /// <summary>
+    /// Notes the commit index before each event that the core handles as the leader, so that the members can be told
+    /// afterwards if it has moved. A sole voter also confirms its own leadership here.
+    /// </summary>
     public void BeginStep()
     {
         committedBefore = state.Commit;
@@ -355,7 +375,9 @@ internal sealed class Leader
         }
     }
 
-    /// <summary>Runs after each event, and tells the members of a new commit index at once. Their callers wait for it.</summary>
+    /// <summary>
+    /// Runs after each event, and tells the members of a new commit index at once. Their callers wait for it.
+    /// </summary>
     public void EndStep()
     {
         if (changes.TryLeaveJoint())
@@ -377,7 +399,8 @@ internal sealed class Leader
     }
 
     /// <summary>Handles the deadlines that have passed, and sends the periodic heartbeat if it is due.</summary>
-    /// <returns>False if this member must step down: it hears no quorum (rule E2), or a successor has better links (rule E8).</returns>
+    /// <returns>False if this member must step down: it hears no quorum (rule E2), or a successor has better links
+    /// (rule E8).</returns>
     public bool Wake()
     {
         if (contact.IsLost())
@@ -411,11 +434,14 @@ internal sealed class Leader
         return true;
     }
 
-    /// <summary>Raises the commit index as far as it is safe. All earlier entries commit together with the one at that index.</summary>
+    /// <summary>
+    /// Raises the commit index as far as it is safe. All earlier entries commit together with the one at that index.
+    /// </summary>
     /// <remarks>
     /// <para>An entry commits when all of these hold (rule E5):</para>
     /// <list type="number">
-    /// <item>A quorum has flushed it. That is a majority of the voters, and in two datacenters if the cluster asks for it.</item>
+    /// <item>A quorum has flushed it. That is a majority of the voters, and in two datacenters if the cluster asks for
+    /// it.</item>
     /// <item>It is of this leader's term. An entry of an earlier term can be on a majority and still be overwritten,
     /// because a member whose last entry has a term between the two could win an election (figure 8 of the Raft paper).
     /// Once an entry of this term is on a majority, no such member can win.</item>
@@ -469,7 +495,9 @@ internal sealed class Leader
         }
     }
 
-    /// <summary>Sends to a member that has just shown that it is alive, in case an earlier request or its answer was lost.</summary>
+    /// <summary>
+    /// Sends to a member that has just shown that it is alive, in case an earlier request or its answer was lost.
+    /// </summary>
     private void ResumeSending(Progress member)
     {
         if (member.Replicating)
@@ -498,14 +526,18 @@ internal sealed class Leader
     /// </summary>
     private bool TryResignForBetterLinks() => contact.IsUnsteady && successors.HaveBetterLinks && contact.TryResign();
 
-    /// <summary>Continues what may have waited for the holder of a read lease: a commit, or a transfer of leadership.</summary>
+    /// <summary>
+    /// Continues what may have waited for the holder of a read lease: a commit, or a transfer of leadership.
+    /// </summary>
     private void OnLeasesChanged()
     {
         AdvanceCommit();
         transfer.OrderCampaign();
     }
 
-    /// <summary>Answers the reads that waited for a round, if a quorum has now confirmed that round.</summary>
+    /// <summary>
+    /// Answers the reads that waited for a round of heartbeats, if a quorum has now confirmed that round.
+    /// </summary>
     private void ConfirmRounds()
     {
         if (contact.Confirm())

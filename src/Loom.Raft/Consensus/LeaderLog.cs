@@ -10,7 +10,10 @@ internal sealed class LeaderLog(CoreState state, AwaitedEntries awaited)
     /// <summary>The index of this term's first entry. All that former leaders have committed lies before it.</summary>
     public long FirstOfTerm { get; private set; }
 
-    /// <summary>Starts a term of this leader after the last entry of the log.</summary>
+    /// <summary>
+    /// Prepares the log for a new term in which this member leads. The term's first entry will follow the last entry of
+    /// the log.
+    /// </summary>
     public void Begin()
     {
         state.Log.Forget();

@@ -12,8 +12,8 @@ internal sealed class LeaderProposals(
 )
 {
     /// <summary>
-    /// Appends the proposals that are admitted, and adds a receipt or a refusal for each one to
-    /// <see cref="Output.Proposals"/>. Returns whether any was appended.
+    /// Appends the proposals that it does not refuse to the leader's log, and adds the new entry's index or a refusal
+    /// for each one to <see cref="Output.Proposals"/>. Returns whether any was appended.
     /// </summary>
     public bool Append(IReadOnlyList<ProposalItem> items)
     {

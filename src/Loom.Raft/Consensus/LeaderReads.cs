@@ -5,15 +5,17 @@ namespace Loom.Raft.Consensus;
 /// index of Raft (rule R1).
 /// </summary>
 /// <remarks>
-/// <para>The leader's commit index alone is not a safe answer. The others may have elected a new leader and acknowledged
-/// writes, while this one was cut off or paused. So the leader notes the index when a request arrives, and then proves
-/// that it still leads: it sends a round of heartbeats, and waits until a quorum has responded.</para>
+/// <para>The leader's commit index alone is not a safe answer. The others may have elected a new leader and
+/// acknowledged writes, while this one was cut off or paused. So the leader notes the index when a request arrives, and
+/// then proves that it still leads: it sends a round of heartbeats, and waits until a quorum has responded.</para>
 /// <para>A request is answered only when both of these hold:</para>
 /// <list type="bullet">
 /// <item>A quorum has confirmed a round that was sent <i>after</i> the request arrived. An earlier round proves
-/// nothing about the time of the request.</item>
+/// nothing about the time of the request. No round is needed if the sender and the leader are a quorum by themselves,
+/// because the request is then its sender's confirmation (<see cref="IsConfirmedBy"/>).</item>
 /// <item>The noted index is committed. It covers the first entry of this term, and with it all that earlier leaders
-/// committed. It also covers all that a far member may have acknowledged by its own count (rule E9).</item>
+/// committed. It also covers entries that a member far from the leader may already have acknowledged, because it
+/// has counted the voters' flushes itself (rule E9).</item>
 /// </list>
 /// <para>Many requests share a round. If no round is open, one is sent at once. Otherwise the next round is sent when
 /// the open one is confirmed, or 2 ms after it was sent. So a far quorum does not double the wait, and a near one is
@@ -31,11 +33,16 @@ internal sealed class LeaderReads(
 
     private readonly ReadIndexQueue queue = new();
 
-    /// <summary>When <see cref="SendRoundIfDue"/> must be called, or long.MaxValue if no request needs a new round.</summary>
+    /// <summary>
+    /// When <see cref="SendRoundIfDue"/> must be called, or long.MaxValue if no waiting read needs a new round of
+    /// heartbeats.
+    /// </summary>
     public long NextDeadline =>
         queue.NeedsRoundAfter(rounds.Sent) ? rounds.LastSentAt + RoundSpacingNanoseconds : long.MaxValue;
 
-    /// <summary>Takes a request for a read index, from this member or another. It is refused if 4,096 are waiting.</summary>
+    /// <summary>
+    /// Takes a request for a read index, from this member or another. It is refused if 4,096 are waiting.
+    /// </summary>
     public void Request(MemberId from, ulong incarnation, ulong requestId)
     {
         if (queue.IsFull)
@@ -57,7 +64,10 @@ internal sealed class LeaderReads(
         Serve();
     }
 
-    /// <summary>Sends the round that waiting requests need, unless another round is open and was sent just now.</summary>
+    /// <summary>
+    /// Sends the round of heartbeats that waiting requests for a read index need, unless another round is unconfirmed
+    /// and was sent just now.
+    /// </summary>
     public void SendRoundIfDue()
     {
         bool isDue = rounds.AllConfirmed || state.Now >= rounds.LastSentAt + RoundSpacingNanoseconds;
@@ -68,8 +78,9 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>
-    /// Answers each request whose round is confirmed and whose index is committed. An uncommitted index would be no
-    /// use: the next leader's log might never reach it, and the read would wait in vain.
+    /// Answers each request for a read index whose round of heartbeats a quorum has confirmed, and whose index is
+    /// committed. An uncommitted index would be no use: the next leader's log might never reach it, and the read would
+    /// wait in vain.
     /// </summary>
     public void Serve()
     {
@@ -79,7 +90,9 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Refuses all waiting requests, because this member steps down or hands over. Their senders ask again.</summary>
+    /// <summary>
+    /// Refuses all waiting requests, because this member steps down or hands over. Their senders ask again.
+    /// </summary>
     public void RefuseAll()
     {
         while (queue.TryTake(out PendingRead request))
@@ -108,9 +121,9 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>
-    /// Returns whether the request itself proves that this member still leads, which saves the round. A request shows
-    /// that its sender was in this term after the read had started. If the sender and this leader are a quorum, as two
-    /// of three voters are, no later leader can have been elected before the read.
+    /// Returns whether a request for a read index itself proves that this member still leads, which saves a round of
+    /// heartbeats. A request shows that its sender was in this term after the read had started. If the sender and this
+    /// leader are a quorum, as two of three voters are, no later leader can have been elected before the read.
     /// </summary>
     private bool IsConfirmedBy(MemberId sender)
     {

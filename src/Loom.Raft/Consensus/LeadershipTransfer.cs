@@ -69,7 +69,8 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
     }
 
     /// <summary>
-    /// Ends the transfer if the target has not become the leader in time. This member then goes on leading.
+    /// Ends the transfer of leadership if the target has not become the leader in time. This member then goes on
+    /// leading.
     /// </summary>
     public void GiveUpIfOverdue()
     {

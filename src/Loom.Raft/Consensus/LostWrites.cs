@@ -11,7 +11,10 @@ namespace Loom.Raft.Consensus;
 /// </remarks>
 internal static class LostWrites
 {
-    /// <summary>Returns the error that stops this member, and tells the operator to keep its data directory.</summary>
+    /// <summary>
+    /// Returns the error that stops this member because the cluster lacks entries that are committed here. It tells the
+    /// operator to keep its data directory.
+    /// </summary>
     /// <param name="first">The index of the first entry that is known to differ.</param>
     /// <param name="commit">This member's commit index.</param>
     public static RaftException From(long first, long commit) =>

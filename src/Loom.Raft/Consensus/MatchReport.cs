@@ -8,9 +8,10 @@ namespace Loom.Raft.Consensus;
 internal static class MatchReport
 {
     /// <summary>
-    /// Sends a report to each counter that an append has named, if this member is a voter. While the leader has another
-    /// configuration, the bits may mean other members here. That costs only time, because a report is true whichever
-    /// member gets it.
+    /// Reports how far this member's log is flushed, if it is a voter, to each follower that detects commits by itself.
+    /// <paramref name="counters"/> has one bit for each of them, as the append has named them. While the leader has
+    /// another configuration, the bits may mean other members here. That costs only time, because a report is true
+    /// whichever member gets it.
     /// </summary>
     public static void SendToAll(CoreState state, ulong counters, long match)
     {
@@ -29,7 +30,10 @@ internal static class MatchReport
         }
     }
 
-    /// <summary>Sends a report to one counter, after the log is flushed (rule L8).</summary>
+    /// <summary>
+    /// Reports that this member's log is flushed up to <paramref name="match"/> to one follower that detects commits by
+    /// itself. The report leaves after the log is flushed (rule L8).
+    /// </summary>
     public static void Send(CoreState state, MemberId counter, long match)
     {
         AppendAccepted report = new(state.Self, counter, state.Term) { Match = match };

@@ -1,6 +1,8 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>Checks the term of each incoming message, and then passes the message to the role that handles it.</summary>
+/// <summary>
+/// Checks the term of each incoming message, and then passes the message to the role that handles it.
+/// </summary>
 /// <remarks>
 /// Terms are how Raft tells old news from new (rule E3). A request of an earlier term is refused, and the refusal
 /// tells its sender the current term. A message of a later term first makes this member a follower in that term. So
@@ -165,7 +167,9 @@ internal sealed class MessageRouter(
         }
     }
 
-    /// <summary>Answers a request of an earlier term with the current term, which makes a deposed leader step down.</summary>
+    /// <summary>
+    /// Answers a request of an earlier term with the current term, which makes a deposed leader step down.
+    /// </summary>
     private void RefuseFormerTerm(Message message)
     {
         switch (message)

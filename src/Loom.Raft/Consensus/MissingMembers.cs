@@ -23,7 +23,8 @@ internal sealed class MissingMembers(CoreState state)
     private long sampledAt;
 
     /// <summary>
-    /// Starts the measurement anew for a term of this leader. Only members that respond in this term count as well.
+    /// Starts anew to check which members keep up, for a new term of this leader. A member counts as healthy only once
+    /// it has responded in this term.
     /// </summary>
     public void Begin()
     {
@@ -77,7 +78,9 @@ internal sealed class MissingMembers(CoreState state)
     private bool IsStalled(Progress member) => member.StalledFor > 2 * state.ElectionTimeout;
 
     /// <summary>
-    /// Returns the leader's list of missing members as the bits for a heartbeat that names this match.
+    /// Returns the members that the leader cannot count on, for a heartbeat to a follower whose log equals the leader's
+    /// up to <paramref name="match"/>. The result has one bit for each position in the configuration that is in force
+    /// there.
     /// </summary>
     public static ulong BitsFor(CoreState leader, long match)
     {

@@ -42,7 +42,8 @@ internal readonly record struct PeerView(
     public long StalledFor { get; init; }
 
     /// <summary>
-    /// The members that this member has a connection with, as bits by position (<see cref="CoreInputs.Hears"/>).
+    /// The members that this member has a connection with, with one bit for each position in the configuration
+    /// (<see cref="CoreInputs.Hears"/>).
     /// </summary>
     public ulong Hears { get; init; }
 

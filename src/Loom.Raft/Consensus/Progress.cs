@@ -91,8 +91,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// True while the one append of a probe is unanswered. The response to a heartbeat also ends the pause, because the
-    /// append may have been lost.
+    /// True while the leader searches for where the member's log agrees with its own, and its one append for that is
+    /// unanswered. The response to a heartbeat also ends the pause, because the append may have been lost.
     /// </summary>
     public bool ProbePaused { get; set; }
 
@@ -154,13 +154,14 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public long LeastRoundTripNanoseconds => roundTrips < RoundTripsUntilKnown ? 0 : minRoundTrip;
 
     /// <summary>
-    /// The index of the last proposal that the member waits for, and whose commit it counts itself (rule E9).
+    /// The index of the last proposal that the member waits for, and whose commit it detects by counting the voters'
+    /// flushes itself (rule E9).
     /// </summary>
     public long CountsUpTo { get; set; }
 
     /// <summary>
-    /// The match at the previous heartbeat. If it has not moved since, although appends are in flight, one of them may
-    /// have been lost.
+    /// How far the member's log was flushed and equal to the leader's (<see cref="Match"/>) at the previous heartbeat.
+    /// If it has not moved since, although appends are in flight, one of them may have been lost.
     /// </summary>
     public long MatchAtHeartbeat { get; set; }
 
@@ -179,8 +180,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// Starts to replicate without a probe, because the member's vote has shown that its log equals the leader's and
-    /// ends at this index.
+    /// Starts to send entries without first searching for where the two logs agree, because the member's vote has shown
+    /// that its log equals the leader's and ends at this index.
     /// </summary>
     public void ReplicateAfter(long index)
     {
@@ -203,8 +204,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// Updates <see cref="StalledFor"/>. Call it after every step of the leader, whose log ends at
-    /// <paramref name="lastIndex"/>.
+    /// Updates how long the member has lacked entries without flushing any (<see cref="StalledFor"/>). Call it after
+    /// every step of the leader, whose log ends at <paramref name="lastIndex"/>.
     /// </summary>
     public void ObserveMatch(long match, long lastIndex, long time)
     {
@@ -270,7 +271,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// Notes that the member has accepted an append, and starts to replicate if the leader was probing.
+    /// Notes that the member has accepted an append, and starts to replicate if the leader was still searching for
+    /// where the two logs agree.
     /// </summary>
     /// <param name="match">The index up to which the member's log is flushed and equal to the leader's.</param>
     /// <param name="baseIndex">The base of the leader's log, up to which no entries can be sent.</param>

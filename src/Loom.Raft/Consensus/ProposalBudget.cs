@@ -18,7 +18,9 @@ internal sealed class ProposalBudget(long limit)
 
     public static long CostOf(int bodyLength) => bodyLength + EntryOverhead;
 
-    /// <summary>Returns whether another entry may be appended now.</summary>
+    /// <summary>
+    /// Returns whether the leader may append another entry now, within its limit of uncommitted and of unapplied bytes.
+    /// </summary>
     /// <param name="cost">The entry's cost in bytes, from <see cref="CostOf"/>.</param>
     /// <param name="sofar">The cost of the entries that were admitted in this step and are not added yet.</param>
     public bool Admits(long cost, long sofar)

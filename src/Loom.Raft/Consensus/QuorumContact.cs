@@ -58,8 +58,8 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
     }
 
     /// <summary>
-    /// Counts the current step as a confirmed round. That is for a sole voter, which needs no response from others
-    /// (rule T5).
+    /// Confirms this leader now, as if a quorum had responded to a round of heartbeats. That is for a sole voter, which
+    /// needs no response from others (rule T5).
     /// </summary>
     public void ConfirmAlone()
     {
@@ -68,7 +68,8 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
     }
 
     /// <summary>
-    /// Checks which round a quorum has responded to, and returns whether a further round is now confirmed.
+    /// Checks which round of heartbeats a quorum has responded to, and returns whether a further round is now
+    /// confirmed.
     /// </summary>
     public bool Confirm()
     {
@@ -83,8 +84,8 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
     }
 
     /// <summary>
-    /// Records whether the quorum is overdue at the heartbeat that was due at <paramref name="dueAt"/>. If the leader
-    /// itself is late, the quorum does not count as overdue.
+    /// Records whether the responses of a quorum are overdue at the heartbeat that was due at <paramref name="dueAt"/>.
+    /// If the leader itself is late, the quorum does not count as overdue.
     /// </summary>
     public void Sample(long dueAt)
     {

@@ -9,14 +9,15 @@ namespace Loom.Raft.Consensus;
 /// flush, and returns what the member must send.
 /// </summary>
 /// <remarks>
-/// <para>Bugs of consensus hide in rare orders of events, which threads and clocks make impossible to repeat. So the core
-/// has no thread, reads no clock and does no I/O. It writes entries to the log's memory, and is told later that they
-/// are on disk. The same events always give the same output, so the simulator can run this very code through millions
-/// of faults and replay any failure from its seed (decision 0001).</para>
+/// <para>Bugs of consensus hide in rare orders of events, which threads and clocks make impossible to repeat. So the
+/// core has no thread, reads no clock and does no I/O. It writes entries to the log's memory, and is told later that
+/// they are on disk. The same events always give the same output, so the simulator can run this very code through
+/// millions of faults and replay any failure from its seed (decision 0001).</para>
 /// <para>The caller, Replica/ConsensusDriver, must give the core:</para>
 /// <list type="bullet">
 /// <item>a <see cref="Consensus.Wake"/> once <see cref="Output.NextDeadline"/> has passed. Messages that have already
-/// arrived come first, so that a process that was paused reads its leader's heartbeats before it doubts the leader;</item>
+/// arrived come first, so that a process that was paused reads its leader's heartbeats before it doubts the
+/// leader;</item>
 /// <item>a <see cref="LogFlushed"/> after each flush, and an <see cref="Applied"/> after each applied batch.</item>
 /// </list>
 /// <para>This class only dispatches events and shows the state. <see cref="MessageRouter"/> passes messages on,
@@ -34,17 +35,25 @@ internal sealed class RaftCore
     private readonly SnapshotPlacement snapshots;
     private long dueAt = long.MaxValue;
 
-    /// <summary>After a long pause of the process, the member has until this time to reconnect before it reports a lost quorum (rule N5).</summary>
+    /// <summary>
+    /// After a long pause of the process, the member has until this time to reconnect before it reports a lost quorum
+    /// (rule N5).
+    /// </summary>
     private long reconnectsUntil = long.MinValue;
 
-    /// <summary>Continues from what the log has recovered, as a follower. The first event must be a <see cref="Consensus.Wake"/>.</summary>
+    /// <summary>
+    /// Continues from what the log has recovered, as a follower. The first event must be a
+    /// <see cref="Consensus.Wake"/>.
+    /// </summary>
     /// <param name="options">The member's id, its timeouts and its limits.</param>
     /// <param name="log">The recovered log.</param>
     /// <param name="hardState">The recovered term and vote.</param>
-    /// <param name="commitHint">An index that was committed before the restart. The true commit index may be higher.</param>
+    /// <param name="commitHint">An index that was committed before the restart. The true commit index may be
+    /// higher.</param>
     /// <param name="configurations">Every configuration from the one in force at the log's base to the newest in the
     /// log, ascending by index.</param>
-    /// <param name="lastClusterTime">The cluster time in the log's last entry, or at the log's base if it is empty.</param>
+    /// <param name="lastClusterTime">The cluster time in the log's last entry, or at the log's base if it is
+    /// empty.</param>
     /// <param name="now">The current time.</param>
     public RaftCore(
         RaftCoreOptions options,
@@ -99,23 +108,34 @@ internal sealed class RaftCore
 
     public CoreInputs Inputs => state.Inputs;
 
-    /// <summary>How long a flush of this log has lately taken. A vote needs a flush, so the timeouts of an election grow with it (rule E3).</summary>
+    /// <summary>
+    /// How long a flush of this log has lately taken. A vote needs a flush, so the timeouts of an election grow with it
+    /// (rule E3).
+    /// </summary>
     public long FlushTime
     {
         get => state.FlushTime;
         set => state.FlushTime = Math.Min(value, ElectionTimer.LongestFlushTimeouts * state.ElectionTimeout);
     }
 
-    /// <summary>The times of the last failover that this member has won and completed with a commit, or null if there was none.</summary>
+    /// <summary>
+    /// The times of the last failover that this member has won and completed with a commit, or null if there was none.
+    /// </summary>
     public Failover? LastFailover => roles.LastFailover;
 
-    /// <summary>Who would replace this leader, and how soon. It is null if this member does not lead, or no quorum would survive it.</summary>
+    /// <summary>
+    /// Who would replace this leader, and how soon. It is null if this member does not lead, or no quorum would survive
+    /// it.
+    /// </summary>
     public FailoverEstimate? NextFailover => state.Role == RaftRole.Leader ? leader.NextFailover : null;
 
     /// <summary>The highest index that this member knows to be committed.</summary>
     public long Commit => state.Commit;
 
-    /// <summary>The members and settings in force. They are those of the newest configuration in the log, committed or not (rule E4).</summary>
+    /// <summary>
+    /// The members and settings in force. They are those of the newest configuration in the log, committed or not (rule
+    /// E4).
+    /// </summary>
     public Configuration Configuration => state.Quorum.Configuration;
 
     /// <summary>The configuration in force at the log's base and each later one, oldest first.</summary>
@@ -129,8 +149,8 @@ internal sealed class RaftCore
         state.Role == RaftRole.Leader ? state.ClusterTime.StampAt(state.Now) : state.ClusterTime.Last;
 
     /// <summary>
-    /// Whether this member may vote and campaign. It may not until the cluster has recorded its data directory, because a
-    /// member with a new disk has forgotten its earlier votes (rule E1). The caller sets it between two steps.
+    /// Whether this member may vote and campaign. It may not until the cluster has recorded its data directory, because
+    /// a member with a new disk has forgotten its earlier votes (rule E1). The caller sets it between two steps.
     /// </summary>
     public bool MayVote
     {
@@ -157,8 +177,8 @@ internal sealed class RaftCore
     public long LeaderHolds => follower.LeaderHolds;
 
     /// <summary>
-    /// Adds the members that the leader cannot count on to a list. A follower names those of the leader's last heartbeat
-    /// (<see cref="Consensus.MissingMembers"/>).
+    /// Adds the members that the leader cannot count on to a list. A follower names those of the leader's last
+    /// heartbeat (<see cref="Consensus.MissingMembers"/>).
     /// </summary>
     public void MissingMembers(List<MemberId> into)
     {
@@ -182,8 +202,8 @@ internal sealed class RaftCore
         && !(state.Role == RaftRole.Leader && state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self)));
 
     /// <summary>
-    /// The time by which a failover should have brought this member a new leader. If it has none by then, it is probably
-    /// cut off (rule N5). The value is long.MaxValue while the member leads, or trusts its leader.
+    /// The time by which a failover should have brought this member a new leader. If it has none by then, it is
+    /// probably cut off (rule N5). The value is long.MaxValue while the member leads, or trusts its leader.
     /// </summary>
     public long CutOffAt =>
         state.Role == RaftRole.Leader || (timer.IsSticky && !state.Leader.IsNone)
@@ -194,30 +214,38 @@ internal sealed class RaftCore
     public bool Transferring => leader.Transferring;
 
     /// <summary>
-    /// True if this member leads and has committed an entry of its own term. From then on, each entry of a former leader
-    /// is either committed in this log or lost for good.
+    /// True if this member leads and has committed an entry of its own term. From then on, each entry of a former
+    /// leader is either committed in this log or lost for good.
     /// </summary>
     public bool IsConfirmed => state.Role == RaftRole.Leader && leader.IsConfirmed;
 
     /// <inheritdoc cref="Replicator.Pins"/>
     public IEnumerable<long> Pins => state.Role == RaftRole.Leader ? leader.Pins : [];
 
-    /// <summary>This member's read lease. If it has none, the value is a lease that has already ended (rule G4).</summary>
+    /// <summary>
+    /// This member's read lease. If it has none, the value is a lease that has already ended (rule G4).
+    /// </summary>
     public HeldLease ReadLease => state.Role == RaftRole.Leader ? leader.ReadLease : follower.ReadLease;
 
-    /// <summary>The read leases that this leader has granted. Commits wait for their holders (rule G3). Other members have none.</summary>
+    /// <summary>
+    /// The read leases that this leader has granted. Commits wait for their holders (rule G3). Other members have none.
+    /// </summary>
     public IReadOnlyList<GrantedLease> GrantedLeases => state.Role == RaftRole.Leader ? leader.GrantedLeases : [];
 
-    /// <summary>Returns the index up to which one of the <see cref="GrantedLeases"/> lets this leader commit (G3, G9).</summary>
+    /// <summary>
+    /// Returns the index up to which one of the <see cref="GrantedLeases"/> lets this leader commit (rules G3 and G9).
+    /// </summary>
     public long CommitLimitOf(GrantedLease lease) => leader.CommitLimitOf(lease);
 
     /// <summary>
-    /// The index that a quorum has flushed. It is ahead of <see cref="Commit"/> while a commit waits for the holder of a
-    /// read lease. A member that does not lead returns its commit index.
+    /// The index that a quorum has flushed. It is ahead of <see cref="Commit"/> while a commit waits for the holder of
+    /// a read lease. A member that does not lead returns its commit index.
     /// </summary>
     public long QuorumIndex => state.Role == RaftRole.Leader ? leader.QuorumIndex : state.Commit;
 
-    /// <summary>Replaces the content of a list with what the leader knows of each other member. A follower leaves it empty.</summary>
+    /// <summary>
+    /// Replaces the content of a list with what the leader knows of each other member. A follower leaves it empty.
+    /// </summary>
     public void Peers(List<PeerView> into)
     {
         into.Clear();
@@ -235,7 +263,7 @@ internal sealed class RaftCore
         }
     }
 
-    /// <summary>Handles one event.</summary>
+    /// <summary>Runs the Raft algorithm for one event, such as a message, a proposal or a finished flush.</summary>
     /// <returns>What the caller must send and whom it must answer. The next call reuses the object.</returns>
     public Output Step(long now, RaftEvent @event)
     {
@@ -392,7 +420,10 @@ internal sealed class RaftCore
         }
     }
 
-    /// <summary>Only sets timers. The member acts at the next Wake, so a heartbeat that is already queued can still clear the leader.</summary>
+    /// <summary>
+    /// Handles the failure detector's suspicion that a peer is dead. It only sets timers. The member acts at the next
+    /// Wake event, so a heartbeat that is already queued can still end the suspicion of the leader.
+    /// </summary>
     private void OnSuspected(PeerSuspected suspected)
     {
         if (state.Role == RaftRole.Leader)

@@ -22,7 +22,7 @@ internal sealed record RaftCoreOptions
 
     /// <summary>
     /// The body of the first entry of each term that this member leads. It holds a random number of this process, which
-    /// tells this history from others with the same terms (rule H1).
+    /// tells this log from others that have the same terms, for example after a restore (rule H1).
     /// </summary>
     public ReadOnlyMemory<byte> LeaderNote { get; init; }
 
@@ -30,8 +30,8 @@ internal sealed record RaftCoreOptions
     public long HeartbeatNanoseconds { get; init; } = RaftOptionTable.HeartbeatInterval.Default.Ticks * 100;
 
     /// <summary>
-    /// The time that each successor gets before the next one campaigns, in addition to a round trip and a flush (rule
-    /// E3). The default is one heartbeat interval.
+    /// The time that each voter in the ranking of the leader's successors gets to win the election before the next one
+    /// campaigns, in addition to a round trip and a flush (rule E3). The default is one heartbeat interval.
     /// </summary>
     public long HeadStartNanoseconds
     {

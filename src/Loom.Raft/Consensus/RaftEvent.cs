@@ -43,7 +43,9 @@ internal sealed record Applied(long Index) : RaftEvent;
 /// </summary>
 internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent
 {
-    /// <summary>The other members that have forwarded some of the items, and wait for them (rule E9).</summary>
+    /// <summary>
+    /// The other members that have forwarded some of these proposals, and wait for their commit (rule E9).
+    /// </summary>
     public IReadOnlyList<MemberId> Senders { get; init; } = [];
 }
 

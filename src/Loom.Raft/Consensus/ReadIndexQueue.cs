@@ -16,7 +16,9 @@ internal sealed class ReadIndexQueue
 
     public bool IsFull => requests.Count >= MaxRequests;
 
-    /// <summary>Returns whether some request waits for a later round than this one.</summary>
+    /// <summary>
+    /// Returns whether some request for a read index waits for a later round of heartbeats than this one.
+    /// </summary>
     public bool NeedsRoundAfter(long sentRound) => requests.Count > 0 && newestRound > sentRound;
 
     public void Add(in PendingRead request)
@@ -25,7 +27,10 @@ internal sealed class ReadIndexQueue
         newestRound = request.Round;
     }
 
-    /// <summary>Takes the oldest request if its round is confirmed and its index is committed.</summary>
+    /// <summary>
+    /// Takes the oldest request for a read index if a quorum has confirmed its round of heartbeats, and its index is
+    /// committed.
+    /// </summary>
     public bool TryTakeConfirmed(long confirmedRound, long commit, out PendingRead request)
     {
         if (requests.TryPeek(out request) && request.Round <= confirmedRound && request.Index <= commit)
@@ -38,13 +43,14 @@ internal sealed class ReadIndexQueue
     }
 
     /// <summary>
-    /// Takes the oldest request whether it is confirmed or not, so that it can be refused when leadership ends.
+    /// Takes the oldest request for a read index, whether a quorum has confirmed the leader for it or not, so that it
+    /// can be refused when leadership ends.
     /// </summary>
     public bool TryTake(out PendingRead request) => requests.TryDequeue(out request);
 }
 
 /// <summary>
 /// A request for a read index that waits on the leader. It is answered with <paramref name="Index"/> once that is
-/// committed and <paramref name="Round"/> is confirmed.
+/// committed and a quorum has responded to the round of heartbeats with the number <paramref name="Round"/>.
 /// </summary>
 internal readonly record struct PendingRead(MemberId From, ulong Incarnation, ulong RequestId, long Index, long Round);

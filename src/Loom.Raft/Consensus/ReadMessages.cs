@@ -1,6 +1,8 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>A message about the reads of one process of a member. It is void for any later process of that member.</summary>
+/// <summary>
+/// A message about the reads of one process of a member. It is void for any later process of that member.
+/// </summary>
 internal abstract record ReadMessage(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
     /// <summary>
@@ -10,7 +12,9 @@ internal abstract record ReadMessage(MemberId From, MemberId To, long Term) : Me
     public ulong Incarnation { get; init; }
 }
 
-/// <summary>A member asks the leader how far it must have applied the log to serve a linearizable read (rule R1).</summary>
+/// <summary>
+/// A member asks the leader how far it must have applied the log to serve a linearizable read (rule R1).
+/// </summary>
 internal sealed record ReadIndexRequest(MemberId From, MemberId To, long Term) : ReadMessage(From, To, Term)
 {
     /// <summary>A number that the asking process uses once. The response repeats it.</summary>
@@ -36,17 +40,23 @@ internal sealed record ReadIndexResponse(MemberId From, MemberId To, long Term) 
 /// </summary>
 internal sealed record ReadLeaseRequest(MemberId From, MemberId To, long Term) : ReadMessage(From, To, Term)
 {
-    /// <summary>The time of the request by the sender's monotonic clock, in nanoseconds. The lease counts from then.</summary>
+    /// <summary>
+    /// The time of the request by the sender's monotonic clock, in nanoseconds. The lease counts from then.
+    /// </summary>
     public long AskedAt { get; init; }
 
     /// <inheritdoc cref="ReadLeaseReceipt.Received"/>
     public long Received { get; init; }
 }
 
-/// <summary>The leader grants a <see cref="ReadLeaseRequest"/>. It does not answer a request that it does not grant.</summary>
+/// <summary>
+/// The leader grants a <see cref="ReadLeaseRequest"/>. It does not answer a request that it does not grant.
+/// </summary>
 internal sealed record ReadLeaseGrant(MemberId From, MemberId To, long Term) : ReadMessage(From, To, Term)
 {
-    /// <summary>The <see cref="ReadLeaseRequest.AskedAt"/> of the request. So a grant that arrives late is only shorter.</summary>
+    /// <summary>
+    /// The <see cref="ReadLeaseRequest.AskedAt"/> of the request. So a grant that arrives late is only shorter.
+    /// </summary>
     public long AskedAt { get; init; }
 
     /// <summary>How long the lease lasts from <see cref="AskedAt"/>, in nanoseconds.</summary>
@@ -69,7 +79,9 @@ internal sealed record ReadLeaseReceipt(MemberId From, MemberId To, long Term) :
     public long Received { get; init; }
 }
 
-/// <summary>The leader asks a holder to give its read lease up, for example before a transfer of leadership (rule G5).</summary>
+/// <summary>
+/// The leader asks a holder to give its read lease up, for example before a transfer of leadership (rule G5).
+/// </summary>
 internal sealed record ReadLeaseRecall(MemberId From, MemberId To, long Term) : ReadMessage(From, To, Term);
 
 /// <summary>The holder has stopped using its read lease, so commits need not wait for it any more (rule G5).</summary>

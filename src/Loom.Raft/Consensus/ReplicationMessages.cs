@@ -15,18 +15,24 @@ internal sealed record AppendRequest(MemberId From, MemberId To, long Term) : Me
     /// <summary>The entries, with consecutive indexes from <see cref="PreviousIndex"/> + 1.</summary>
     public IReadOnlyList<Entry> Entries { get; init; } = [];
 
-    /// <summary>The leader's commit index. The receiver adopts it only as far as its log is known to equal the leader's.</summary>
+    /// <summary>
+    /// The leader's commit index. The receiver adopts it only as far as its log is known to equal the leader's.
+    /// </summary>
     public long Commit { get; init; }
 
     /// <summary>The index up to which the leader's own log is flushed (<see cref="Follower.LeaderHolds"/>).</summary>
     public long LeaderFlushed { get; init; }
 
-    /// <summary>The leader's newest <see cref="ConfirmationRounds">confirmation round</see>. The response repeats it.</summary>
+    /// <summary>
+    /// The number of the leader's newest round of heartbeats (<see cref="ConfirmationRounds"/>). The response repeats
+    /// it.
+    /// </summary>
     public long Round { get; init; }
 
     /// <summary>
-    /// The far members that count the flushes of these entries themselves (<see cref="Counters"/>), with one bit for
-    /// each position in the configuration. A voter reports its flush to each of them, as it does to the leader.
+    /// The distant followers that detect the commit of these entries by counting the voters' flushes themselves
+    /// (<see cref="Counters"/>), with one bit for each position in the configuration. A voter reports its flush to each
+    /// of them, as it does to the leader.
     /// </summary>
     public ulong CounterBits { get; init; }
 }
@@ -37,10 +43,13 @@ internal sealed record AppendRequest(MemberId From, MemberId To, long Term) : Me
 /// </summary>
 internal sealed record AppendAccepted(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
-    /// <summary>The last index of the flushed and equal part of the log.</summary>
+    /// <summary>The index up to which the sender's log is flushed and equal to the leader's.</summary>
     public long Match { get; init; }
 
-    /// <summary>The round of the <see cref="AppendRequest"/> that this answers, or 0 if it answers none.</summary>
+    /// <summary>
+    /// The number of the round of heartbeats that the accepted <see cref="AppendRequest"/> named, or 0 if this message
+    /// answers none.
+    /// </summary>
     public long Round { get; init; }
 }
 
@@ -50,16 +59,18 @@ internal sealed record AppendAccepted(MemberId From, MemberId To, long Term) : M
 /// </summary>
 internal sealed record AppendRefused(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
-    /// <summary>The <see cref="AppendRequest.PreviousIndex"/> of the request. By it the leader detects a late refusal.</summary>
+    /// <summary>
+    /// The <see cref="AppendRequest.PreviousIndex"/> of the request. By it the leader detects a late refusal.
+    /// </summary>
     public long PreviousIndex { get; init; }
 
-    /// <summary>The highest index at which the two logs can still be equal.</summary>
+    /// <summary>The highest index at which the sender's log and the leader's can still be equal.</summary>
     public long HintIndex { get; init; }
 
     /// <summary>The term of the entry at <see cref="HintIndex"/> in the sender's log.</summary>
     public long HintTerm { get; init; }
 
-    /// <summary>The round of the refused request.</summary>
+    /// <summary>The number of the round of heartbeats that the refused request named.</summary>
     public long Round { get; init; }
 }
 
@@ -82,8 +93,9 @@ internal sealed record Heartbeat(MemberId From, MemberId To, long Term) : Messag
     public long LeaderFlushed { get; init; }
 
     /// <summary>
-    /// The <see cref="ConfirmationRounds">confirmation round</see> that this heartbeat starts. With 0 it starts none
-    /// and gets no response: such a heartbeat only announces a commit.
+    /// The number of the round of heartbeats that this one belongs to, by which the leader confirms that it still leads
+    /// (<see cref="ConfirmationRounds"/>). With 0 it belongs to none and gets no response: such a heartbeat only
+    /// announces a commit.
     /// </summary>
     public long Round { get; init; }
 
@@ -99,14 +111,23 @@ internal sealed record Heartbeat(MemberId From, MemberId To, long Term) : Messag
     /// </summary>
     public long PromiseDuration { get; init; }
 
-    /// <summary>Set only in a periodic heartbeat. The failure detector learns the quality of a link from their spacing.</summary>
+    /// <summary>
+    /// What the receiver needs to prepare for the leader's death. It is set only in a periodic heartbeat, and the
+    /// failure detector learns the quality of a link from the spacing of those.
+    /// </summary>
     public FailoverPlan? Plan { get; init; }
 }
 
-/// <summary>A member confirms that it knew no later term when the <see cref="Heartbeat"/> of a round arrived.</summary>
+/// <summary>
+/// A member's response to a <see cref="Heartbeat"/>. It confirms that the member knew no later term when that heartbeat
+/// arrived.
+/// </summary>
 internal sealed record HeartbeatResponse(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
-    /// <summary>The round of the heartbeat. It is 0 if the heartbeat was of an earlier term, and so confirms nothing.</summary>
+    /// <summary>
+    /// The number of the round of heartbeats that this message responds to. It is 0 if the heartbeat was of an earlier
+    /// term, and so confirms nothing.
+    /// </summary>
     public long Round { get; init; }
 
     /// <summary>True if the sender cannot serve its data (<see cref="CoreInputs.LacksState"/>).</summary>
@@ -118,7 +139,10 @@ internal sealed record HeartbeatResponse(MemberId From, MemberId To, long Term) 
     /// <summary>The nanoseconds for which the sender has promised to elect no other leader, or 0 (rule G1).</summary>
     public long PromiseDuration { get; init; }
 
-    /// <summary>Set only in the response to a periodic heartbeat.</summary>
+    /// <summary>
+    /// How soon the sender would notice the leader's death and reach a quorum. It is set only in the response to a
+    /// periodic heartbeat.
+    /// </summary>
     public FailoverReport? Report { get; init; }
 }
 
@@ -140,7 +164,8 @@ internal sealed record SnapshotNeeded(MemberId From, MemberId To, long Term) : M
 
 /// <summary>
 /// A member tells the others a hash of all that it has applied, so that a replica whose state differs finds that out
-/// (rule S5). It only shares the channel of the consensus: Replica/StateExchange handles it, and the core never sees it.
+/// (rule S5). It only shares the channel of the consensus: Replica/StateExchange handles it, and the core never sees
+/// it.
 /// </summary>
 internal sealed record StateReport(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {

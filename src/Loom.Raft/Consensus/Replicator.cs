@@ -30,7 +30,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
 
     /// <summary>
     /// Starts a term of this leader, and forgets all earlier progress. The votes say where the voters' logs end, so a
-    /// voter whose log agrees needs no probe, and the first round trip can commit.
+    /// voter whose log agrees needs no search for the last common entry, and the first round trip can commit.
     /// </summary>
     public void Begin(IReadOnlyList<VoteResponse> votes)
     {
@@ -190,8 +190,9 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     }
 
     /// <summary>
-    /// Tells a member that needs a snapshot which index that must reach, at most twice in a heartbeat interval (rule
-    /// S4). From then on the leader keeps its log for the member, so call it only when the member has just responded.
+    /// Tells a member that needs a snapshot which index the snapshot must reach, at most twice in a heartbeat interval
+    /// (rule S4). From then on the leader keeps its log for the member, so call it only when the member has just
+    /// responded.
     /// </summary>
     public void AskSnapshot(Progress to)
     {

@@ -5,20 +5,23 @@ namespace Loom.Raft.Consensus;
 /// <summary>Runs this member's part in an election, and makes every change of its role.</summary>
 /// <remarks>
 /// <para>When the leader dies, writes pause until another voter leads. Textbook Raft waits for a long random timeout,
-/// so that the voters seldom campaign at once and split the vote. Loom acts as soon as the failure detector suspects
-/// the leader, and avoids the split by an order that the leader has announced in advance (rules E2 and E3):</para>
+/// so that the voters seldom campaign at once and split the vote. Loom acts as soon as the leader's heartbeats are
+/// unusually late for their link (the <i>failure detector</i> then suspects the leader), and avoids the split by an
+/// order that the leader has announced in advance (rules E2 and E3):</para>
 /// <code>
 /// Follower ── suspects the leader ──► PreCandidate ── has a quorum of pre-votes, ──► Candidate ── has a majority ──► Leader
 ///                                                     and its turn has come                       of the votes
 /// </code>
 /// <para>The first voter in the order of <see cref="Successors"/> campaigns as soon as it has its pre-votes. Each other
 /// voter waits one <see cref="ElectionTimer.HeadStart"/> for each voter before it, except for those whose log is behind
-/// its own. Usually the first one's request for a vote arrives in that time, and the others vote for it.</para>
+/// its own. A head start is about a round trip, a flush and a heartbeat interval. Usually the first one's request for a
+/// vote arrives in that time, and the others vote for it.</para>
 /// <para>Invariants:</para>
 /// <list type="bullet">
 /// <item>A pre-candidate keeps its term and its leader, so a false alarm disturbs no call.</item>
 /// <item>Any role becomes a follower when it hears the leader of its term, or learns of a later term.</item>
-/// <item>The order and all timers only affect speed. The rules of <see cref="VoteHandler"/> keep an election safe.</item>
+/// <item>The order and all timers only affect speed. The rules of <see cref="VoteHandler"/> keep an election
+/// safe.</item>
 /// </list>
 /// </remarks>
 internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower follower, Leader leader)
@@ -27,8 +30,9 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     private readonly FailoverStopwatch stopwatch = new(state, follower);
 
     /// <summary>
-    /// The time from which this pre-candidate waits for its turn: when it had enough pre-votes, plus a random delay if
-    /// an election has failed before. It is null while the pre-votes are not enough.
+    /// The time from which this pre-candidate waits for better successors of the leader to campaign first: when it had
+    /// enough pre-votes, plus a random delay if an election has failed before. It is null while the pre-votes are not
+    /// enough.
     /// </summary>
     private long? turnFrom;
 
@@ -72,17 +76,24 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
     }
 
-    /// <summary>Campaigns at once and without pre-votes, because the leader transfers leadership to this member (rule E6).</summary>
+    /// <summary>
+    /// Campaigns at once and without pre-votes, because the leader transfers leadership to this member (rule E6).
+    /// </summary>
     public void TakeOver() => BecomeCandidate(isTransfer: true);
 
-    /// <summary>Has this leader elected again in a new term (<see cref="Leader.NeedsNewTerm"/> says why).</summary>
+    /// <summary>
+    /// Ends this leader's term and campaigns at once for the next one, so that it can grant read leases again
+    /// (<see cref="Leader.NeedsNewTerm"/> says why).
+    /// </summary>
     public void RenewTerm()
     {
         leader.End();
         BecomeCandidate(isTransfer: true);
     }
 
-    /// <summary>Gives up as a leader or a candidate. The member then asks for pre-votes, which tells the others so.</summary>
+    /// <summary>
+    /// Gives up as a leader or a candidate. The member then asks for pre-votes, which tells the others so.
+    /// </summary>
     public void StepDown()
     {
         BecomeFollower(state.Term, MemberId.None);
@@ -95,7 +106,9 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         DecidePreVotes();
     }
 
-    /// <summary>Counts a vote of the current term, even if the election has timed out. The voter's disk may be slow.</summary>
+    /// <summary>
+    /// Counts a vote of the current term, even if the election has timed out. The voter's disk may be slow.
+    /// </summary>
     public void OnVoteResponse(VoteResponse response)
     {
         if (candidate.CountsVotes)
@@ -106,8 +119,8 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     }
 
     /// <summary>
-    /// Notes that another voter asks for pre-votes. Its request shows how long its log is, and counts as its pre-vote for
-    /// this member unless this member's log is behind.
+    /// Notes that another voter asks for pre-votes. Its request shows how long its log is, and counts as its pre-vote
+    /// for this member unless this member's log is behind.
     /// </summary>
     public void OnRival(PreVoteRequest request)
     {
@@ -120,7 +133,8 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     }
 
     /// <summary>Follows a member that has sent a message which only the leader of the current term sends.</summary>
-    /// <exception cref="InvalidOperationException">This member leads the same term, which the rules make impossible.</exception>
+    /// <exception cref="InvalidOperationException">This member leads the same term, which the rules make
+    /// impossible.</exception>
     public void Follow(MemberId from)
     {
         if (state.Role == RaftRole.Leader)
@@ -157,7 +171,10 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         timer.AwaitPreVotes();
     }
 
-    /// <summary>Completes <see cref="LastFailover"/> once this leader has committed. The core calls it after each step.</summary>
+    /// <summary>
+    /// Finishes the timing of the failover that this member has won (<see cref="LastFailover"/>), once this leader has
+    /// committed. It runs after each step of a leader.
+    /// </summary>
     public void NoteFirstCommit()
     {
         if (leader.IsConfirmed)
@@ -189,7 +206,10 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
     }
 
-    /// <summary>Campaigns now if no better successor exists, and otherwise sets the timer to the end of their head start.</summary>
+    /// <summary>
+    /// Campaigns now if no other voter is a better successor to the leader, and otherwise sets the election timer so
+    /// that the better ones can campaign first.
+    /// </summary>
     private void CampaignInTurn()
     {
         turnFrom ??= state.Now + timer.DrawJitter();

@@ -8,11 +8,13 @@ namespace Loom.Raft.Consensus;
 /// itself and none would win. So the leader decides the order while it is alive, and each periodic heartbeat tells a
 /// voter which others come before it. The first of these tests that tells two voters apart decides:</para>
 /// <list type="number">
-/// <item>A healthy voter comes before one that is silent or behind, lacks its data, or is about to lose its vote.</item>
+/// <item>A healthy voter comes before one that is silent or behind, cannot serve its data (as while it installs a
+/// snapshot), or is being removed from the voters.</item>
 /// <item>A voter in another datacenter comes before one beside the leader. That one may die with the leader, and all
 /// after it would wait for it in vain.</item>
 /// <item>The datacenters that the operator prefers come first, in the given order.</item>
-/// <item>The voter with the shorter round trip to a quorum comes first, because its election and its writes are faster.</item>
+/// <item>The voter with the shorter round trip to a quorum comes first, because its election and its writes are
+/// faster.</item>
 /// </list>
 /// <para>The order is only advice. A wrong or stale one costs time, and never safety.</para>
 /// </remarks>
@@ -26,11 +28,17 @@ internal sealed class Successors(CoreState state)
 
     private readonly List<Progress> order = [];
 
-    /// <summary>True if the first successor reaches a quorum clearly sooner than this leader reaches that successor (rule E8).</summary>
+    /// <summary>
+    /// True if the voter that is ranked first to succeed this leader reaches a quorum clearly sooner than this leader
+    /// reaches that successor (rule E8).
+    /// </summary>
     public bool HaveBetterLinks =>
         order is [{ LacksState: false } first, ..] && IsNearer(first, first.RoundTripNanoseconds);
 
-    /// <summary>Updates the order from what the leader now knows of each voter. It runs before each periodic heartbeat.</summary>
+    /// <summary>
+    /// Updates the order in which the voters should campaign if this leader dies, from what the leader now knows of
+    /// each voter. It runs before each periodic heartbeat.
+    /// </summary>
     public void Rank(Replicator replicator)
     {
         order.RemoveAll(one => replicator.Find(one.Id) != one || !IsOtherVoter(one));
@@ -58,8 +66,9 @@ internal sealed class Successors(CoreState state)
     }
 
     /// <summary>
-    /// Returns what a periodic heartbeat tells this member about the order. A member that may lack the leader's
-    /// configuration would misread the positions, so it is told that all others come first.
+    /// Returns what a periodic heartbeat tells this member about the order in which the voters should campaign if the
+    /// leader dies. A member that may lack the leader's configuration would misread the positions, so it is told that
+    /// all others come first.
     /// </summary>
     public FailoverPlan PlanFor(Progress member)
     {
@@ -75,8 +84,11 @@ internal sealed class Successors(CoreState state)
         );
     }
 
-    /// <summary>Estimates from the voters' reports who would take over if this leader died now, and how long writes would pause.</summary>
-    /// <param name="promise">The nanoseconds for which the voters promise to elect no other leader (rule G1), or 0.</param>
+    /// <summary>
+    /// Estimates from the voters' reports who would take over if this leader died now, and how long writes would pause.
+    /// </summary>
+    /// <param name="promise">The nanoseconds for which the voters promise to elect no other leader (rule G1), or
+    /// 0.</param>
     /// <returns>The estimate, or null if no quorum would survive this leader.</returns>
     public FailoverEstimate? Estimate(long promise)
     {
@@ -96,8 +108,8 @@ internal sealed class Successors(CoreState state)
             }
         }
 
-        // A request for a pre-vote counts as one, so the pre-votes take half a round trip. The votes and the first commit
-        // take one round trip each, and three flushes together.
+        // A request for a pre-vote counts as one, so the pre-votes take half a round trip. The votes and the first
+        // commit take one round trip each, and three flushes together.
         long notice = Math.Max(promise, Math.Max(report.SuspicionTimeout, -state.Quorum.Reached(negatedTimeouts)));
         return new FailoverEstimate(
             first.Id,
@@ -117,7 +129,11 @@ internal sealed class Successors(CoreState state)
     private static bool IsNearer(Progress member, long roundTrip) =>
         member.Report?.RoundTrip < roundTrip - (roundTrip / 4) - MinGain;
 
-    /// <summary>Returns the results of the first three tests of the ranking. The smaller tuple comes first.</summary>
+    /// <summary>
+    /// Returns the three criteria by which a voter is ranked first as the leader's successor: whether it is unfit to
+    /// lead, whether it is in the leader's datacenter, and its datacenter's position in <paramref name="preferred"/>.
+    /// The smaller tuple ranks higher.
+    /// </summary>
     private (bool IsUnfit, bool IsBesideLeader, int Preference) ClassOf(Progress voter, IReadOnlyList<string> preferred)
     {
         Configuration members = state.Quorum.Configuration;

@@ -16,11 +16,14 @@ internal sealed class Suspicions(CoreState state)
     /// <summary>The silence of its leader after which this member would now start an election, in ns.</summary>
     public long Timeout => Math.Min(Math.Max(state.Inputs.MeasuredTimeout, MinSilence), state.ElectionTimeout);
 
-    /// <summary>The shortest silence on which this member acts, given its recent false alarms, in ns.</summary>
+    /// <summary>
+    /// The shortest silence after which this member treats a peer as dead, given its recent false alarms, in ns.
+    /// </summary>
     public long MinSilence => alarms.MinSilence(state.Now);
 
     /// <summary>
-    /// How long the newest suspect had been silent when it spoke again, in ns, or 0 if it has not spoken again.
+    /// How long the member that was last suspected of being dead had been silent when it spoke again, in ns, or 0 if it
+    /// has not spoken again.
     /// </summary>
     public long FalseSilence { get; private set; }
 
@@ -46,8 +49,8 @@ internal sealed class Suspicions(CoreState state)
     }
 
     /// <summary>
-    /// Records that the suspect was alive, and only silent for this many ns. A deposed leader speaks only to its
-    /// successor, which passes the length of the silence on to the others.
+    /// Records that the member which was suspected of being dead was alive, and only silent for this many ns. A deposed
+    /// leader speaks only to its successor, which passes the length of the silence on to the others.
     /// </summary>
     /// <remarks>A silence above the election timeout is ignored, because no timeout could have outlasted it.</remarks>
     public void Refute(long silence)

@@ -7,8 +7,9 @@ namespace Loom.Raft.Consensus;
 /// <list type="bullet">
 /// <item>A member votes for one candidate in a term. It flushes its vote before it answers, so a crash cannot make it
 /// vote again (rule L8).</item>
-/// <item>It votes only for a candidate whose log is at least as up to date as its own. A committed entry is on a
-/// majority, so a candidate that lacks the entry cannot win.</item>
+/// <item>It votes only for a candidate whose log is at least as up to date as its own: its last entry has a later term,
+/// or has the same term and at least the same index. A committed entry is on a majority, so a candidate that lacks the
+/// entry cannot win.</item>
 /// </list>
 /// <para>A pre-vote applies the same test to the log, but changes nothing and binds the member to nothing.</para>
 /// </remarks>
@@ -28,7 +29,9 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
     public bool IsBoundByPromise(CampaignRequest request) =>
         request is not VoteRequest { IsTransfer: true } && state.Now < state.PromisedUntil;
 
-    /// <summary>Answers whether this member would vote for the sender. The request is of this term or a later one.</summary>
+    /// <summary>
+    /// Answers whether this member would vote for the sender. The request is of this term or a later one.
+    /// </summary>
     public void OnPreVoteRequest(PreVoteRequest request)
     {
         bool isFree = request.Term > state.Term || IsVoteFreeFor(request.From);
@@ -52,7 +55,7 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
         }
         else if (state.Vote.IsNone && state.Leader.IsNone)
         {
-            // The candidate has deposed the leader, but its log is behind and it may never win. So do not wait for it.
+            // The candidate has deposed the leader, but without this member's vote it may never win. So do not wait.
             timer.Shorten(state.Now);
         }
 
@@ -66,11 +69,13 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
         );
     }
 
-    /// <summary>Returns whether this member may vote at all, and the candidate's log is at least as up to date as its own.</summary>
-    /// <remarks>A member whose data directory the cluster has not recorded may have forgotten an earlier vote, so it never
-    /// votes (rule E1). Every other member answers, even if it does not know itself as a voter. It may have been made one
-    /// by an entry that it has not received yet, and without its vote the others could lack a majority. The candidate's
-    /// configuration decides whose votes count.</remarks>
+    /// <summary>
+    /// Returns whether this member may vote at all, and the candidate's log is at least as up to date as its own.
+    /// </summary>
+    /// <remarks>A member whose data directory the cluster has not recorded may have forgotten an earlier vote, so it
+    /// never votes (rule E1). Every other member answers, even if it does not know itself as a voter. It may have been
+    /// made one by an entry that it has not received yet, and without its vote the others could lack a majority. The
+    /// candidate's configuration decides whose votes count.</remarks>
     private bool IsEligible(CampaignRequest request) =>
         state.MayVote && state.Log.IsUpToDate(request.LastIndex, request.LastTerm);
 

@@ -19,7 +19,10 @@ internal static class ForgottenMark
     // "LMFG"
     private static readonly SmallFileFormat Format = new(0x47464D4C, version: 1);
 
-    /// <summary>Writes the mark, with a text that says what was noticed. The mark is durable on return.</summary>
+    /// <summary>
+    /// Writes the file that marks a data directory as out of date, with a text that says what was noticed. The file is
+    /// durable on return.
+    /// </summary>
     public static void Write(IFileSystem files, string directory, string what)
     {
         byte[] text = Encoding.UTF8.GetBytes(what);
@@ -37,7 +40,9 @@ internal static class ForgottenMark
         }
     }
 
-    /// <summary>Throws if the directory has the mark, whether the file is intact or not.</summary>
+    /// <summary>
+    /// Throws if the directory has the file that marks it as out of date, whether that file is intact or not.
+    /// </summary>
     /// <exception cref="CorruptionException">The directory has the mark.</exception>
     public static void RequireNone(IFileSystem files, string directory)
     {

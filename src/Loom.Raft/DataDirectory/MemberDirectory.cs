@@ -78,7 +78,7 @@ internal sealed class MemberDirectory : IDisposable
     /// <summary>A random number that identifies this process. It is never zero.</summary>
     public ulong Process { get; }
 
-    /// <summary>The reason why the directory must not be used, or null if nothing is wrong with it.</summary>
+    /// <summary>The reason why the data directory must not be used, or null if nothing is wrong with it.</summary>
     public CorruptionException? Damage { get; private set; }
 
     /// <summary>
@@ -88,8 +88,9 @@ internal sealed class MemberDirectory : IDisposable
     public (DamagedLog Log, CorruptionException Damage)? Repair { get; private set; }
 
     /// <summary>
-    /// The members as the proposal or the restore listed them, or null if there was neither. With such a list the
-    /// directory ignores the flags, as a formed one does, because it cannot take back what it has announced (rule N5).
+    /// The members as the proposed initial configuration or a restore from a backup listed them, or null if there was
+    /// neither. With such a list the directory ignores the members in the options, as a formed one does, because it
+    /// cannot take back what it has announced (rule N5).
     /// </summary>
     public Configuration? ProposedList => Proposal is null ? Restored?.List : InitialConfiguration.ListOf(Proposal);
 
@@ -188,8 +189,8 @@ internal sealed class MemberDirectory : IDisposable
     public LogCopies FindEntries(WantedEntries wanted) => LogCopies.Find(files, LogPath, Identity.ClusterId, wanted);
 
     /// <summary>
-    /// Stops using what is in the directory, and takes a new identity in memory only, with which the member can ask to
-    /// rejoin. The log must be closed.
+    /// Stops using what is in the damaged data directory, and takes a new identity in memory only, with which the
+    /// member can ask to rejoin. The log must be closed.
     /// </summary>
     public void Suspect(CorruptionException damage)
     {

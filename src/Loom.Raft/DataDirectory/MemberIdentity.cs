@@ -52,8 +52,8 @@ internal sealed record MemberIdentity(
     public bool IsFormed => ClusterId != 0;
 
     /// <summary>
-    /// Returns false if the configuration pins another directory for this member's id, because this directory may then
-    /// lack that member's votes (rule E1).
+    /// Returns false if the configuration records another data directory for this member's id, because this directory
+    /// may then lack that member's votes (rule E1).
     /// </summary>
     /// <remarks>
     /// A member that is not in the configuration at all may vote. It cannot be a stranger, because the others accept
@@ -77,7 +77,10 @@ internal sealed record MemberIdentity(
     public static CorruptionException Missing(string directory) =>
         Format.Damage($"{directory}/{FileName}", 0, "it is missing");
 
-    /// <summary>Replaces the file atomically and durably. A crash leaves either the old file or the new one.</summary>
+    /// <summary>
+    /// Writes this identity to the file DIRECTORY/cluster, atomically and durably. A crash leaves either the old file
+    /// or the new one.
+    /// </summary>
     public void Write(IFileSystem files, string directory) => SmallFile.Replace(files, directory, FileName, Encode());
 
     /// <summary>

@@ -42,8 +42,8 @@ internal sealed class PeerMemory
         });
 
     /// <summary>
-    /// Checks the handshake of a formed peer against what is remembered. Returns the reason why its directory must be
-    /// out of date, or null if there is none.
+    /// Checks the handshake of a formed peer against the starts and the acknowledged entries that this member remembers
+    /// of it. Returns the reason why its directory must be out of date, or null if there is none.
     /// </summary>
     public string? Validate(PeerHello theirs)
     {
@@ -71,9 +71,9 @@ internal sealed class PeerMemory
     }
 
     /// <summary>
-    /// Returns whether the peer's history of starts has another process at the remembered start. That reveals an old
-    /// copy which was started often enough to pass the count. If the remembered start is too far back for that history,
-    /// only the count is checked.
+    /// Returns whether the peer names another process for one of its earlier starts than this member remembers. That
+    /// reveals an old copy of its data directory which was started often enough to pass the count. If the remembered
+    /// start is too far back for the peer's list, only the count is checked.
     /// </summary>
     private static bool IsOfAnotherLine(PeerHello theirs, Remembered known)
     {
@@ -124,7 +124,10 @@ internal sealed class PeerMemory
     /// </summary>
     public bool Forgot(MemberId peer) => Acknowledged(peer, long.MaxValue);
 
-    /// <summary>Returns the new content of the file, or null if no start was learned since the last call.</summary>
+    /// <summary>
+    /// Returns the new content of the file DIRECTORY/peers, or null if no new start of a peer was learned since the
+    /// last call.
+    /// </summary>
     public byte[]? TakeUnwritten()
     {
         if (!isUnwritten)
@@ -149,8 +152,8 @@ internal sealed class PeerMemory
     }
 
     /// <summary>
-    /// Reads the file. If it is missing, damaged or of another version, the result is empty. In the last two cases,
-    /// <paramref name="trouble"/> says so.
+    /// Reads what this member remembers of its peers from DIRECTORY/peers. If that file is missing, damaged or of
+    /// another version, the result is empty. In the last two cases, <paramref name="trouble"/> says so.
     /// </summary>
     public static PeerMemory Read(IFileSystem files, string directory, out string? trouble)
     {

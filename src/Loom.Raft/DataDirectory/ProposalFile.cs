@@ -33,7 +33,10 @@ internal static class ProposalFile
         return SmallFile.Read(files, path, MaxBytes) is { } bytes ? Decode(path, bytes, identity) : null;
     }
 
-    /// <summary>Replaces the file atomically and durably. A crash leaves either the old file or the new one.</summary>
+    /// <summary>
+    /// Writes a proposed initial configuration to the file DIRECTORY/proposal, atomically and durably. A crash leaves
+    /// either the old file or the new one.
+    /// </summary>
     public static void Write(IFileSystem files, string directory, MemberIdentity identity, Configuration proposal)
     {
         WireWriter writer = new();

@@ -61,7 +61,10 @@ internal sealed record RestoredFile(
         }
     }
 
-    /// <summary>Reads the file of a directory. Returns null if the directory was not restored.</summary>
+    /// <summary>
+    /// Reads the file DIRECTORY/restored, which says from which backup a data directory was restored. Returns null if
+    /// the directory was not restored.
+    /// </summary>
     /// <exception cref="RaftException">CannotOpen: the restore did not finish, or the file has another
     /// format.</exception>
     /// <exception cref="CorruptionException">The file is damaged.</exception>
@@ -71,8 +74,8 @@ internal sealed record RestoredFile(
         : throw Incomplete(directory);
 
     /// <summary>
-    /// Reads the file even if the restore did not finish, which <paramref name="isWhole"/> reports. Returns null if the
-    /// directory was not restored.
+    /// Reads the file DIRECTORY/restored even if the restore did not finish, which <paramref name="isWhole"/> reports.
+    /// Returns null if the directory was not restored.
     /// </summary>
     public static RestoredFile? Read(IFileSystem files, string directory, out bool isWhole)
     {
@@ -84,8 +87,8 @@ internal sealed record RestoredFile(
     }
 
     /// <summary>
-    /// Reads the file of a directory that is not formed, and checks that the restore finished and matches the identity.
-    /// Returns null if the directory was not restored.
+    /// Reads the file DIRECTORY/restored of a data directory whose cluster has not formed, and checks that the restore
+    /// finished and matches the identity. Returns null if the directory was not restored.
     /// </summary>
     /// <exception cref="RaftException">The file is missing, damaged, unfinished, or belongs to another
     /// directory.</exception>
@@ -110,7 +113,10 @@ internal sealed record RestoredFile(
             : throw Format.Damage(path, SmallFileFormat.HeadBytes, "it was made in another directory");
     }
 
-    /// <summary>Replaces the file atomically and durably. A crash leaves either the old file or the new one.</summary>
+    /// <summary>
+    /// Writes the file DIRECTORY/restored atomically and durably. <paramref name="whole"/> says whether the restore has
+    /// finished. A crash leaves either the old file or the new one.
+    /// </summary>
     public void Write(IFileSystem files, string directory, bool whole)
     {
         WireWriter writer = new();

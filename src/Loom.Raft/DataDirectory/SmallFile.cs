@@ -86,7 +86,7 @@ internal static class SmallFile
         file.Flush();
     }
 
-    /// <summary>Allocates the temporary file for the next exchange, if there is space.</summary>
+    /// <summary>Allocates the temporary file for the next call of <see cref="Exchange"/>, if there is space.</summary>
     private static void Prepare(IFileSystem files, string directory, string temporary, byte[] bytes)
     {
         try

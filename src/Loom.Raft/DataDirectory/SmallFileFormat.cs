@@ -18,7 +18,10 @@ internal sealed class SmallFileFormat(uint magic, ushort version, string remedy 
 
     public static int ExtraOf(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]);
 
-    /// <summary>Returns the content of the whole file: the header with its checksum, and the body.</summary>
+    /// <summary>
+    /// Returns the bytes of a small file with this body, preceded by the header with its checksum.
+    /// <paramref name="extra"/> goes into the header's field of that name.
+    /// </summary>
     public byte[] Seal(ReadOnlySpan<byte> body, int extra = 0)
     {
         byte[] bytes = [.. new byte[HeadBytes], .. body];
@@ -34,7 +37,10 @@ internal sealed class SmallFileFormat(uint magic, ushort version, string remedy 
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == magic
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) == Crc32C.OfHeader(bytes);
 
-    /// <summary>Checks the header, and decodes the body. <paramref name="decode"/> must read all of the body.</summary>
+    /// <summary>
+    /// Checks the header in the bytes of a small file, and decodes the body. <paramref name="decode"/> must read all of
+    /// the body.
+    /// </summary>
     /// <exception cref="CorruptionException">The file is damaged.</exception>
     /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public T Open<T>(string path, ReadOnlySpan<byte> bytes, WireDecoder<T> decode)

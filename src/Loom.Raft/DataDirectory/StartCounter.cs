@@ -49,7 +49,10 @@ internal static class StartCounter
         return now;
     }
 
-    /// <summary>Returns the starts so far, and the process of the last one.</summary>
+    /// <summary>
+    /// Reads from DIRECTORY/starts how often the member was started so far, and the random number of the last start's
+    /// process.
+    /// </summary>
     /// <exception cref="CorruptionException">The file is damaged, or is another directory's.</exception>
     /// <exception cref="RaftException">CannotOpen: the file has another format.</exception>
     public static (StartCount Starts, ulong Last) Read(IFileSystem files, string directory, MemberIdentity identity)

@@ -47,7 +47,9 @@ internal sealed class StopMark(string fileName, Func<string, string> advice)
             + "For how to read them, run: loom explain writes-lost. To join the cluster without them, start this member with an empty directory."
         );
 
-    /// <summary>Throws if the directory has any of the marks.</summary>
+    /// <summary>
+    /// Throws if the data directory has any <see cref="StopMark"/>, which is a file that forbids a start.
+    /// </summary>
     /// <exception cref="RaftException">CannotOpen: the directory has a mark.</exception>
     public static void RequireNone(IFileSystem files, string directory)
     {
@@ -56,7 +58,9 @@ internal sealed class StopMark(string fileName, Func<string, string> advice)
         LostWrites.RequireAbsent(files, directory);
     }
 
-    /// <summary>Writes the mark durably, with a text that says what was noticed.</summary>
+    /// <summary>
+    /// Durably writes the file that makes each later start fail, with a text that says what was noticed.
+    /// </summary>
     /// <returns>The error with which the member stops.</returns>
     public RaftException Write(IFileSystem files, string directory, string what)
     {

@@ -75,8 +75,8 @@ internal sealed class ApplierThread
     public void Give(InstallWork next) => Enqueue(next);
 
     /// <summary>
-    /// Lets the thread finish its current work item, and ends it. Entries that still wait are applied after the next
-    /// start.
+    /// Lets the applier's thread finish its current work item, and waits at most <paramref name="limit"/> for it to
+    /// end. Entries that still wait are applied after the next start.
     /// </summary>
     /// <returns>False if the thread is stuck in the state machine.</returns>
     public bool Stop(TimeSpan limit)
@@ -112,7 +112,8 @@ internal sealed class ApplierThread
     }
 
     /// <summary>
-    /// Answers the waiting requests for captures with null, because this thread will no longer serve them.
+    /// Answers the waiting requests for a snapshot of the state with null, because this thread will no longer serve
+    /// them.
     /// </summary>
     private void RefuseCaptures()
     {

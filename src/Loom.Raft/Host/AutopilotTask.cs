@@ -36,7 +36,10 @@ internal sealed class AutopilotTask(RaftNodeOptions options)
         }
     }
 
-    /// <summary>Updates the members' health, and returns the change to propose now, or null if there is none.</summary>
+    /// <summary>
+    /// Updates the members' health, and returns the change of the configuration that the autopilot wants to propose
+    /// now, or null if there is none.
+    /// </summary>
     public ProposedChange? Tick(RaftCore core, IReadOnlyList<PeerView> peers, MemberId self, long lastIndex, long now)
     {
         TimeSpan delay = ClusterSettings.FailoverDelayOf(core.Configuration, options.AutopilotFailoverDelay);

@@ -24,7 +24,10 @@ internal sealed class Call<T> : IValueTaskSource<T>
         Place = new(this);
     }
 
-    /// <summary>This call's node in its registry's list. It is in that list while the caller waits.</summary>
+    /// <summary>
+    /// This call's node in the list of waiting calls of its <c>CallRegistry</c>. It is in that list while the caller
+    /// waits.
+    /// </summary>
     internal LinkedListNode<Call<T>> Place { get; }
 
     public ValueTask<T> Task => new(this, source.Version);
@@ -116,12 +119,18 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
         }
     }
 
-    /// <summary>Returns a call that is registered as waiting, however many wait already.</summary>
+    /// <summary>
+    /// Returns a pooled object for the result of a new call, and registers it as waiting, however many calls wait
+    /// already.
+    /// </summary>
     /// <exception cref="Exception">The loop no longer responds. It is the error that was given to
     /// <see cref="FailAll"/>.</exception>
     public Call<T> Rent() => Rent(int.MaxValue)!;
 
-    /// <summary>Returns a call that is registered as waiting, or null if the limit is reached.</summary>
+    /// <summary>
+    /// Returns a pooled object for the result of a new call, and registers it as waiting. Returns null if the max
+    /// number of calls is already waiting.
+    /// </summary>
     /// <exception cref="Exception">The loop no longer responds. It is the error that was given to
     /// <see cref="FailAll"/>.</exception>
     public Call<T>? TryRent() => Rent(limit);

@@ -6,7 +6,7 @@ internal static class CallErrors
     public static RaftException Of(RaftErrorCode code, WriteOutcome known, string? detail = null) =>
         Create(code, known, detail, inner: null);
 
-    /// <summary>Returns the error for a call whose token was cancelled before the call started.</summary>
+    /// <summary>Returns the error for a call whose cancellation token was cancelled before the call started.</summary>
     public static RaftException CancelledBefore() => Of(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied);
 
     public static RaftException Failed(Exception cause, WriteOutcome known) =>

@@ -12,8 +12,9 @@ internal sealed class CallQueue(Signal wake, Inbox inbox)
     private volatile bool isStepComing;
 
     /// <summary>
-    /// Is set to true while calls of this kind would have to wait for a running flush or round of reads anyway. Its end
-    /// causes a step, which takes all those calls together. If it never ends, the timer causes a step.
+    /// Is set to true while this queue's calls would have to wait anyway for a running flush of the log, or for a read
+    /// index that was already requested, so that they need not wake the loop. The end of that wait causes a step of the
+    /// loop, which takes all those calls together. If it never ends, the timer causes a step.
     /// </summary>
     /// <remarks>
     /// Each step sets this before it releases the turn, and checks the inbox afterwards. So no call is overlooked.

@@ -128,7 +128,10 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         return false;
     }
 
-    /// <summary>Takes the result of a checkpoint. Any thread may call it.</summary>
+    /// <summary>
+    /// Reports to the loop that the checkpoint at <paramref name="index"/> is durable, or has failed with an error
+    /// other than a full disk. Any thread may call it.
+    /// </summary>
     private void Completed(long index, Exception? error)
     {
         long previous;

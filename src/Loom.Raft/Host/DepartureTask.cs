@@ -30,7 +30,10 @@ internal sealed class DepartureTask
     private readonly SortedDictionary<MemberId, Request> requests = [];
     private readonly Func<long> now;
 
-    /// <summary>Registers the handler for the requests, which stays for the life of the member.</summary>
+    /// <summary>
+    /// Registers the handler for the requests of members that want to give their vote away before they stop. The
+    /// handler stays for the life of the member.
+    /// </summary>
     public DepartureTask(MemberRpc rpc, Func<long> now)
     {
         this.now = now;
@@ -38,7 +41,8 @@ internal sealed class DepartureTask
     }
 
     /// <summary>
-    /// Decides the pending requests, and returns the change to propose now, or null. The loop calls it.
+    /// Decides the requests of members that want to give their vote away before they stop, and returns the change of
+    /// the configuration to propose now, or null. The loop calls it.
     /// </summary>
     /// <param name="settled">The configuration in force, or null if this member does not lead or a change is in
     /// progress.</param>

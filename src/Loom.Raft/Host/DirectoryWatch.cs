@@ -27,7 +27,10 @@ internal sealed class DirectoryWatch(HostContext context, RunningReplica running
     private readonly Signal stopping = new();
     private Task? renewal;
 
-    /// <summary>Starts the checks. They have their own thread, because a call to a failing disk may hang.</summary>
+    /// <summary>
+    /// Starts the periodic checks that this member's files still exist. They have their own thread, because a call to a
+    /// failing disk may hang.
+    /// </summary>
     public void Start()
     {
         context.MayCheckpoint = () => MissingEssential() is null;

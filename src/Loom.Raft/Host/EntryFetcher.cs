@@ -20,7 +20,8 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
     private long nextAt;
 
     /// <summary>
-    /// Starts a fetch if the log has found damage and a fetch is due. The loop calls it after each step.
+    /// Starts to fetch copies of damaged entries, if the log has found damage and the time for the next attempt has
+    /// come. The loop calls it after each step.
     /// </summary>
     public void Tick(long now)
     {
@@ -39,8 +40,8 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
     }
 
     /// <summary>
-    /// Asks one source for the damaged entries. A response of max size may lack the first entry, for which the read
-    /// waits, so that entry is then requested separately.
+    /// Asks one log, this member's own or another member's, for copies of the damaged entries. A response of max size
+    /// may lack the first entry, for which the read waits, so that entry is then requested separately.
     /// </summary>
     /// <returns>The copies, or null if the source did not respond.</returns>
     private static LogCopies? Ask(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)

@@ -130,7 +130,10 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         }
     }
 
-    /// <summary>Runs the posted work. Returns false if the feed is closed, so no more work will come.</summary>
+    /// <summary>
+    /// Runs the actions that other threads have posted to this one. Returns false if the feed for observers is closed,
+    /// so no more work will come.
+    /// </summary>
     private bool RunPosted()
     {
         bool goesOn;

@@ -17,12 +17,15 @@ internal sealed class FormationCheck(HostContext context) : IDisposable
     private Task<string?>? running;
     private long againAt = long.MinValue;
 
-    /// <summary>The reason for the last refusal, or null if there was none or the cluster may now form.</summary>
+    /// <summary>
+    /// The reason why the application last refused to let an empty cluster form. It is null if it never refused, or the
+    /// cluster may now form.
+    /// </summary>
     public string? Obstacle { get; private set; }
 
     /// <summary>
-    /// Starts a check if one is due, or reports the result of one that has ended. Returns true while a check is
-    /// running.
+    /// Asks the application whether an empty cluster may form if that is due, or passes the result of such a check to
+    /// <paramref name="formation"/> once it has ended. Returns true while a check is running.
     /// </summary>
     public bool Advance(ClusterFormation formation)
     {

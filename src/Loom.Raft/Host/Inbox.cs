@@ -39,7 +39,9 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
     /// <summary>The number of receiving threads that wait for room.</summary>
     private int waiting;
 
-    /// <summary>The number of waiting events, including the writes that have joined another one.</summary>
+    /// <summary>
+    /// The number of waiting events, including the writes that share a log entry with another waiting write.
+    /// </summary>
     private int count;
     private volatile bool closed;
 

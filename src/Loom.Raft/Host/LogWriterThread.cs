@@ -35,7 +35,7 @@ internal sealed class LogWriterThread
     }
 
     /// <summary>
-    /// While this is true, no batch is written, and so no entry is acknowledged. Any thread may set it.
+    /// While this is true, the log writer writes nothing, and so no entry is acknowledged. Any thread may set it.
     /// </summary>
     public bool IsHeld
     {

@@ -5,8 +5,8 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Decides which thread runs the next step of the loop. Only the thread that holds the turn may do so, so the core
-/// needs no locks.
+/// Decides which thread runs the next step of the loop. That right is called the turn. Only one thread holds it at a
+/// time, so the core needs no locks.
 /// </summary>
 /// <remarks>
 /// To wake the loop's own thread for each flush, message and applied batch would cost more than the steps themselves.
@@ -16,8 +16,8 @@ namespace Loom.Raft.Host;
 internal sealed class LoopTurn(Signal wake, Inbox inbox)
 {
     /// <summary>
-    /// The max number of steps that a receiving thread runs in a row. Then the loop's thread takes over, so that the
-    /// receiving thread can read its socket again.
+    /// The max number of steps of the loop that a thread which receives from a peer runs in a row. Then the loop's
+    /// thread takes over, so that the receiving thread can read its socket again.
     /// </summary>
     public const int MostSteps = 4;
 
@@ -30,7 +30,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     private volatile Exception? failure;
 
     /// <summary>
-    /// The monotonic time at which the next step is due even without an event, in nanoseconds. Each step sets it.
+    /// The monotonic time at which the loop's next step is due even without an event, in nanoseconds. Each step sets
+    /// it.
     /// </summary>
     public long DueAt
     {
@@ -38,7 +39,7 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
         set => Volatile.Write(ref dueAt, value);
     }
 
-    /// <summary>Allows other threads to run steps from now on. The loop's thread calls it.</summary>
+    /// <summary>Allows other threads to run steps of the loop from now on. The loop's thread calls it.</summary>
     /// <param name="all">Runs one step, which takes all waiting events.</param>
     public void Open(Action all)
     {
@@ -48,8 +49,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     }
 
     /// <summary>
-    /// Adds an event from a thread that works for the loop, such as the log writer, and runs a step if the turn is
-    /// free. It runs at most one, because that step may hand this thread its next work.
+    /// Adds an event from a thread that works for the loop, such as the log writer, and runs a step of the loop if no
+    /// other thread is running one. It runs at most one, because that step may hand this thread its next work.
     /// </summary>
     public void Bring(ReplicaEvent happened)
     {
@@ -58,8 +59,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     }
 
     /// <summary>
-    /// Runs steps on the calling thread while events wait and the turn is free. The caller has just added an event, and
-    /// must hold no lock.
+    /// Runs steps of the loop on the calling thread while events wait and no other thread is running a step. The caller
+    /// has just added an event, and must hold no lock.
     /// </summary>
     /// <param name="most">The max number of steps. The loop's thread is woken for the rest.</param>
     public void Run(int most)
@@ -105,8 +106,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     }
 
     /// <summary>
-    /// Waits for the turn and runs one step, even without an event, because time has passed. The loop's thread calls
-    /// it.
+    /// Waits until no other thread runs a step of the loop, and then runs <paramref name="own"/> as one step, even
+    /// without an event, because time has passed. The loop's thread calls it.
     /// </summary>
     public void RunOwn(Action own)
     {
@@ -116,7 +117,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     }
 
     /// <summary>
-    /// Takes the turn for good, so that no other thread runs a step any more. The loop's thread calls it.
+    /// Waits for a running step of the loop to end, and keeps other threads from ever running another. The loop's
+    /// thread calls it.
     /// </summary>
     public void Close()
     {
@@ -125,8 +127,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     }
 
     /// <summary>
-    /// Runs a step, and returns false if it threw. The turn is then not released, and the loop's thread ends the
-    /// member.
+    /// Runs a step of the loop, and returns false if it threw. No other thread may then run a step, and the loop's
+    /// thread ends the member.
     /// </summary>
     private bool TryStep()
     {
@@ -160,7 +162,8 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
     private bool TryTake() => Interlocked.CompareExchange(ref taken, 1, 0) == 0;
 
     /// <summary>
-    /// Releases the turn with a full fence, so that the check of the inbox afterwards cannot move before the release.
+    /// Lets other threads run steps of the loop again. It uses a full fence, so that the check of the inbox afterwards
+    /// cannot move before the release.
     /// </summary>
     private void Release() => Interlocked.Exchange(ref taken, 0);
 }

@@ -80,7 +80,10 @@ internal sealed class MemberPeers
             ? listed.PeerUrls
         : self.PeerUrls;
 
-    /// <summary>Connects to the members that <see cref="Formation"/> knows now.</summary>
+    /// <summary>
+    /// Updates the transport's list of peers to the members that are known now (<see cref="Formation"/>), so that it
+    /// connects to them.
+    /// </summary>
     /// <param name="keepFormer">True to keep the connections to former members, and false to close them.</param>
     public void Reconcile(bool keepFormer)
     {

@@ -33,8 +33,8 @@ internal sealed class MemberStart : IDisposable
     private RecoveredLog? found;
 
     /// <summary>
-    /// Opens all that can fail at once: the directory, the identity, the log and the listening address. Nothing runs
-    /// until <see cref="Resume"/>.
+    /// Opens the parts whose errors the caller should get at once: the data directory, the identity, the log and the
+    /// listening address. Nothing runs until <see cref="Resume"/>.
     /// </summary>
     /// <exception cref="RaftException">CannotOpen or Corruption. The message says what to do.</exception>
     public MemberStart(HostContext context, IReplicatedStateMachine machine, IPeerEvents events)
@@ -235,9 +235,9 @@ internal sealed class MemberStart : IDisposable
     }
 
     /// <summary>
-    /// Forms a cluster of one member before the open returns, so that the caller gets any error, and not only the
-    /// logger. It listens first, because its flags may be those of a first member whose cluster has grown since
-    /// (rule N6).
+    /// Forms a cluster of one member before opening the node returns, so that the caller gets any error, and not only
+    /// the logger. It first waits to be dialled by other members, because its options may be those of a first member
+    /// whose cluster has grown since (rule N6).
     /// </summary>
     private void FormAlone(CancellationToken cancellationToken)
     {
@@ -351,8 +351,8 @@ internal sealed class MemberStart : IDisposable
             : $" The members that it does not hear may be working: look on their machines. Only if a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
 
     /// <summary>
-    /// Acts on what a directory without a cluster has heard so far. Returns true while it must keep listening, because
-    /// members may still call.
+    /// Acts on what a member without a cluster has learned from handshakes so far, such as the token or the voters'
+    /// addresses. Returns true while it must keep waiting, because members of an existing cluster may still dial it.
     /// </summary>
     private bool Listen()
     {

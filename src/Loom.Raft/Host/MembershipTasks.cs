@@ -51,7 +51,10 @@ internal sealed class MembershipTasks(
     private long partAt = long.MaxValue;
     private volatile bool writingPeers;
 
-    /// <summary>Does the work that is due. The loop calls it after each step.</summary>
+    /// <summary>
+    /// Proposes the next change of the members if a check for that is due, and acts on what handshakes have revealed.
+    /// The loop calls it after each step.
+    /// </summary>
     public void Run(long at)
     {
         if (at >= improveAt)

@@ -81,8 +81,8 @@ internal sealed class ObserverHost : RaftHost
     }
 
     /// <summary>
-    /// Returns null, because an observer holds no read lease. The call allows its next round of reads to use its
-    /// source's lease, if that lease covers the whole state (rule O4).
+    /// Returns null, because an observer holds no read lease. The call allows its next request for a read index to use
+    /// its source's lease, if that lease covers the whole state (rule O4).
     /// </summary>
     public override ReadLease? TakeReadLease(string scope = "")
     {
@@ -181,7 +181,10 @@ internal sealed class ObserverHost : RaftHost
         }
     }
 
-    /// <summary>Runs one step, on whichever thread holds the turn.</summary>
+    /// <summary>
+    /// Runs one step of the observer's loop: it passes all waiting events to the core, and carries out the results. Any
+    /// thread may run it, but only one at a time (<see cref="LoopTurn"/>).
+    /// </summary>
     private void Step()
     {
         List<ReplicaEvent> events = Context.Inbox.TakeAll(spare);

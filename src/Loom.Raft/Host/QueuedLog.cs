@@ -127,8 +127,8 @@ internal sealed class QueuedLog(ILogger host) : ILogger
     }
 
     /// <summary>
-    /// Returns the next line to write, or null after a second without one. The thread then ends, so this class needs no
-    /// Dispose.
+    /// Returns the action that writes the next line to the application's logger, or null after a second without one.
+    /// The logging thread then ends, so this class needs no Dispose.
     /// </summary>
     private Action? Next()
     {

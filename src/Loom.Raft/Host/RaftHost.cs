@@ -61,7 +61,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <inheritdoc cref="SessionTable.OwnerOf"/>
     public SessionOwner? OwnerOf(long session) => Context.Sessions.OwnerOf(session);
 
-    /// <summary>Starts the threads.</summary>
+    /// <summary>Starts the threads of this member or observer, including that of its loop.</summary>
     public abstract void Start(CancellationToken cancellationToken);
 
     /// <summary>
@@ -229,7 +229,10 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
         return task;
     }
 
-    /// <summary>Returns a description of the wait if it is overdue, and null otherwise (rule N7).</summary>
+    /// <summary>
+    /// Returns a message that says what keeps this replica's writes from completing, if they have waited too long, and
+    /// null otherwise (rule N7).
+    /// </summary>
     /// <param name="wait">What the replica waits for.</param>
     /// <param name="leader">The member to which this replica sends its writes.</param>
     protected string? Describe(WriteStall? wait, MemberId leader) =>

@@ -50,8 +50,8 @@ internal sealed class ReplicaClosing(
     }
 
     /// <summary>
-    /// Releases the captures and snapshots in events that arrived after the loop's last step, and answers their
-    /// callers.
+    /// Releases the captured states and the downloaded snapshots in events that arrived after the loop's last step, and
+    /// answers their callers.
     /// </summary>
     public static void Abandon(HostContext context, List<ReplicaEvent> left)
     {

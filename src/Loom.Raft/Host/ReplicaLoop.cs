@@ -71,7 +71,10 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         Step();
     }
 
-    /// <summary>Runs one step, on whichever thread holds the turn.</summary>
+    /// <summary>
+    /// Runs one step of the member's loop: it passes all waiting events to the replica, and carries out the results.
+    /// Any thread may run it, but only one at a time (<see cref="LoopTurn"/>).
+    /// </summary>
     private void Step()
     {
         List<ReplicaEvent> events = context.Inbox.TakeAll(spare);
@@ -183,7 +186,9 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     }
 
     /// <summary>
-    /// Logs when a pause for disk space starts or ends, once each. Without that, the member would look healthy.
+    /// Logs when the part named <paramref name="what"/> starts or stops waiting for disk space, once each.
+    /// <paramref name="before"/> and <paramref name="now"/> are the previous and the current reason for the pause, or
+    /// null without one. Without that, the member would look healthy.
     /// </summary>
     private void LogPause(string what, string? before, string? now)
     {

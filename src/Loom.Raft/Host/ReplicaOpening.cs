@@ -24,7 +24,8 @@ internal sealed class ReplicaOpening(
     private readonly ulong incarnation = context.Settings.Seed | 1;
 
     /// <summary>
-    /// Builds the replica, which takes over the log. If that fails, the log and the state are closed.
+    /// Opens the state that belongs to a recovered log, and builds the replica, which takes over that log. If that
+    /// fails, the log and the state are closed.
     /// </summary>
     public RunningReplica Open(RecoveredLog from)
     {

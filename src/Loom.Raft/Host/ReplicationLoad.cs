@@ -18,7 +18,10 @@ internal sealed class ReplicationLoad(Func<long> now)
     private long next;
     private long busyAt = long.MinValue / 2;
 
-    /// <summary>Notes that a batch was handed to the log writer at this time. The loop calls it.</summary>
+    /// <summary>
+    /// Notes that a batch of entries was handed to the log writer at this time. Batches in quick succession mean that
+    /// replication is busy. The loop calls it.
+    /// </summary>
     public void Written(long at)
     {
         ref long oldest = ref batches[next++ % Flow];
@@ -29,7 +32,10 @@ internal sealed class ReplicationLoad(Func<long> now)
         oldest = at;
     }
 
-    /// <summary>Notes that entries were waiting for the log writer at this time. The loop calls it.</summary>
+    /// <summary>
+    /// Notes that entries were waiting for the log writer at this time, which means that replication is busy. The loop
+    /// calls it.
+    /// </summary>
     public void Queued(long at) => Volatile.Write(ref busyAt, at);
 
     /// <summary>True if replication was busy within the last 50 ms. Any thread may read it.</summary>

@@ -14,7 +14,10 @@ internal struct RunningTime(long begun)
     private long last = begun;
     private long passed;
 
-    /// <summary>Returns the running time since the start, in nanoseconds.</summary>
+    /// <summary>
+    /// Returns for how many nanoseconds this process has been running since the measurement started. A long gap between
+    /// two calls counts only in part, because the process may have been stopped.
+    /// </summary>
     public long LookAt(long now)
     {
         passed += Math.Clamp(now - last, 0, MostBetweenLooks);

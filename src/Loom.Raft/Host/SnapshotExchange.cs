@@ -69,7 +69,10 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
     /// </summary>
     public void Settled(IStateInstallation installation) => fetcher.Settled(installation);
 
-    /// <summary>Ends all transfers. Returns true if none of them still uses the state machine.</summary>
+    /// <summary>
+    /// Ends all transfers of snapshots, and waits at most <paramref name="limit"/> for that. Returns true if none of
+    /// them still uses the state machine.
+    /// </summary>
     public bool Stop(TimeSpan limit)
     {
         long until = context.Now() + limit.Ticks * 100;

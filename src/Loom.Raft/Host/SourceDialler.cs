@@ -51,7 +51,8 @@ internal sealed class SourceDialler(
     }
 
     /// <summary>
-    /// Moves the members in this source's datacenter to the end of the order, until one of them responds.
+    /// Notes that an observer's source has gone silent. The members in that source's datacenter are dialled last, until
+    /// one of them responds.
     /// </summary>
     public void Suspect(MemberId source) => silentDatacenter = Members?.Find(source)?.Datacenter;
 
@@ -61,7 +62,9 @@ internal sealed class SourceDialler(
     public bool IsAway(MemberId source) =>
         Members is { } known && known.Find(source)?.Datacenter != options.Datacenter && known.Members.Any(IsHome);
 
-    /// <summary>Connects to a source that has confirmed that it is up to date.</summary>
+    /// <summary>
+    /// Connects to a member that will feed this observer, and that has confirmed that it is up to date.
+    /// </summary>
     /// <param name="last">A member to try only after the others in its datacenter, such as the leader.</param>
     /// <param name="failed">The previous source, which is tried after all other members.</param>
     /// <param name="problems">Receives one sentence for each address that failed.</param>
@@ -99,8 +102,8 @@ internal sealed class SourceDialler(
     }
 
     /// <summary>
-    /// Switches to another history. From now on the observer dials that history's members first, and accepts no earlier
-    /// history.
+    /// Switches to the cluster history that replaces the observer's, as after a restore from a backup. From now on the
+    /// observer dials that history's members first, and accepts no earlier history.
     /// </summary>
     public void Follow(NextHistory next)
     {

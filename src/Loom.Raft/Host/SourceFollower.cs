@@ -37,7 +37,10 @@ internal sealed class SourceFollower
     private volatile SourceConnection? current;
     private volatile string? problem = "no seed has responded yet";
 
-    /// <summary>Creates the follower, which runs after <see cref="Start"/>.</summary>
+    /// <summary>
+    /// Creates the object that keeps an observer connected to a member that feeds it. It runs after
+    /// <see cref="Start"/>.
+    /// </summary>
     /// <param name="context">What the observer's threads share.</param>
     /// <param name="board">The observer's status.</param>
     /// <param name="machine">The state machine, which receives snapshots.</param>
@@ -73,7 +76,8 @@ internal sealed class SourceFollower
         problem ?? (isBetweenHistories ? "this observer copies the data of its cluster's new history" : null);
 
     /// <summary>
-    /// True while the observer has left the history of its state, and has no state of the new history yet.
+    /// True while the observer has given up its state, because its cluster was restored or has lost committed entries,
+    /// and has not received the replacing state yet.
     /// </summary>
     public bool IsBetweenHistories => isBetweenHistories;
 
@@ -175,9 +179,10 @@ internal sealed class SourceFollower
     }
 
     /// <summary>
-    /// Returns the offered history to switch to, or null, when no member of the observer's own history feeds it. It
-    /// switches to another cluster only after it has lacked a source for longer than an election takes, because there
-    /// is no way back (rule H2).
+    /// Chooses among the cluster histories that members have offered in place of the observer's own, as after a
+    /// restore, when no member of its own history feeds it. Returns null to keep the present one. The observer switches
+    /// to another cluster only after it has lacked a source for longer than an election takes, because there is no way
+    /// back (rule H2).
     /// </summary>
     private NextHistory? Choose(List<NextHistory> offers) =>
         offers.Find(offer => offer.Lineage.Cluster == Dialler.ClusterId)
@@ -190,8 +195,9 @@ internal sealed class SourceFollower
         );
 
     /// <summary>
-    /// Switches the observer to another history, after the application has had the chance to save the old state
-    /// (rule H3). If that fails, it pauses and returns false, and the observer stays as it is.
+    /// Switches the observer to the history of a restored cluster, or of one that has lost entries, after the
+    /// application has had the chance to save the old state (rule H3). If that fails, it pauses and returns false, and
+    /// the observer stays as it is.
     /// </summary>
     private bool TryLeaveFor(NextHistory next)
     {
@@ -221,7 +227,10 @@ internal sealed class SourceFollower
         return true;
     }
 
-    /// <summary>Receives from a source until the connection ends, and returns the reason.</summary>
+    /// <summary>
+    /// Receives entries and snapshots from the member that feeds this observer until the connection ends. Returns a
+    /// text that says why it ended.
+    /// </summary>
     private string Follow(SourceConnection connection)
     {
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";

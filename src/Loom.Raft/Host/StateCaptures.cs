@@ -7,15 +7,16 @@ namespace Loom.Raft.Host;
 internal sealed class StateCaptures(RaftHost host, RaftNodeOptions options)
 {
     /// <summary>
-    /// The max number of captures that callers may hold, because each keeps history that compaction would free
-    /// (rule P5).
+    /// The max number of snapshots of the state that callers may hold, because each keeps old revisions that compaction
+    /// would free (rule P5).
     /// </summary>
     private const int Most = 2;
 
     private int held;
 
     /// <summary>
-    /// Captures the state. The caller must call <see cref="Release"/> when it is done with the capture.
+    /// Captures a consistent snapshot of this replica's state. The caller must call <see cref="Release"/> when it is
+    /// done with that snapshot.
     /// </summary>
     public async Task<CapturedSnapshot> TakeAsync(CancellationToken cancellationToken)
     {
@@ -35,8 +36,8 @@ internal sealed class StateCaptures(RaftHost host, RaftNodeOptions options)
     public void Release() => _ = Interlocked.Decrement(ref held);
 
     /// <summary>
-    /// Asks the loop for a capture. One that arrives after cancellation or the timeout is disposed at once. A loop that
-    /// has ended does not respond, so the timeout ends that wait.
+    /// Asks the loop for a snapshot of the state. One that arrives after cancellation or the timeout is disposed at
+    /// once. A loop that has ended does not respond, so the timeout ends that wait.
     /// </summary>
     private async Task<CapturedSnapshot> AskAsync(CancellationToken cancellationToken)
     {

@@ -25,7 +25,10 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
     /// <summary>True if a batch waits and the log writer has none.</summary>
     public bool HasWork => taken is null && (waiting.Count > 0 || open is not null);
 
-    /// <summary>Adds an entry to the open batch, and returns the sequence of that batch.</summary>
+    /// <summary>
+    /// Adds an entry to the batch that is being filled for the next write to disk, and returns that batch's sequence
+    /// number.
+    /// </summary>
     public long Add(in Entry entry)
     {
         LogBatch batch = Open();
@@ -39,7 +42,8 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
     }
 
     /// <summary>
-    /// Adds a record that is not an entry, after all that was added before. Returns the sequence of its batch.
+    /// Adds a log record that is not an entry, such as a vote, after all that was added before. Returns the sequence
+    /// number of the batch that will write it.
     /// </summary>
     public long Add(LogMark mark)
     {
@@ -49,8 +53,8 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
     }
 
     /// <summary>
-    /// Closes the open batch if it has entries. The caller needs this when the next entry may not follow the last one,
-    /// because a batch holds only consecutive entries.
+    /// Closes the batch that is being filled, if it has entries, so that the next entry starts a new one. The caller
+    /// needs this when the next entry may not follow the last one, because a batch holds only consecutive entries.
     /// </summary>
     public void EndRun()
     {
@@ -73,7 +77,10 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
         return taken;
     }
 
-    /// <summary>Returns the batch that the log writer has finished, so that the next one may be taken.</summary>
+    /// <summary>
+    /// Takes back and returns the batch with this sequence number, which the log writer has finished, so that the next
+    /// one may be taken.
+    /// </summary>
     public LogBatch TakeBack(long sequence)
     {
         if (taken is not { } batch || batch.Sequence != sequence)

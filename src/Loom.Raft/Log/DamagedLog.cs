@@ -18,7 +18,9 @@ internal sealed class DamagedLog : IStoredLog
     private readonly IFileSystem files;
     private readonly string directory;
 
-    /// <summary>The intact record of each entry in this log's own files. Its size is 0 where there is none.</summary>
+    /// <summary>
+    /// The location of each entry's intact record in this log's own files. Its size is 0 where there is none.
+    /// </summary>
     private readonly RecordPlace[] places;
     private readonly Dictionary<long, Entry> copies = [];
     private readonly Dictionary<ulong, byte[]> configurations = [];
@@ -82,7 +84,8 @@ internal sealed class DamagedLog : IStoredLog
     public long WholeAfter => Missing.FirstOrDefault(State.BaseIndex);
 
     /// <summary>
-    /// The configuration in force at <see cref="WholeAfter"/>. Its bytes are empty until a copy is found.
+    /// The configuration in force at the index after which the repaired log starts (<see cref="WholeAfter"/>). Its
+    /// bytes are empty until a copy is found.
     /// </summary>
     public StoredConfiguration FirstConfiguration
     {
@@ -121,7 +124,10 @@ internal sealed class DamagedLog : IStoredLog
             ? new DamagedLog(files, directory, end)
             : null;
 
-    /// <summary>Notes that a durable state contains the entries up to an index, so they need no copy.</summary>
+    /// <summary>
+    /// Notes that a durable checkpoint of the state contains the entries up to an index, so the repair needs no copy of
+    /// them.
+    /// </summary>
     public void Cover(long index) => covered = Math.Max(covered, index);
 
     /// <summary>
@@ -183,8 +189,8 @@ internal sealed class DamagedLog : IStoredLog
     }
 
     /// <summary>
-    /// Returns whether this log held the entry. An entry with another term at that index was superseded, or belongs to
-    /// the uncommitted end of another member's log.
+    /// Returns whether this log had an entry with this index and term before it was damaged. An entry with another term
+    /// at that index was superseded, or belongs to the uncommitted end of another member's log.
     /// </summary>
     private bool Held(long index, long term) =>
         index >= State.BaseIndex && index <= State.LastIndex && State.Terms.TermAt(index) == term;

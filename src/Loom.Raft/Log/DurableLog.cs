@@ -73,11 +73,15 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     private bool disposed;
 
     /// <summary>
-    /// The number of the first segment of the running renewal, or 0 until a batch has started that segment.
+    /// The number of the first segment that was started since the log began to replace all its files
+    /// (<see cref="BeginRenewal"/>), or 0 until a batch has started that segment.
     /// </summary>
     private long renewedFrom;
 
-    /// <summary>True if the next batch must start a new segment, because a renewal has begun.</summary>
+    /// <summary>
+    /// True if the next batch must start a new segment, because the log has begun to replace all its files
+    /// (<see cref="BeginRenewal"/>).
+    /// </summary>
     private bool renewalIsDue;
 
     /// <summary>Continues a log that <see cref="LogDirectory"/> has just recovered.</summary>
@@ -144,13 +148,19 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     /// </summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>True from <see cref="BeginRenewal"/> until <see cref="TryEndRenewal"/> succeeds.</summary>
+    /// <summary>
+    /// True while the log replaces all its files, which is from <see cref="BeginRenewal"/> until
+    /// <see cref="TryEndRenewal"/> succeeds.
+    /// </summary>
     public bool IsRenewing { get; private set; }
 
     /// <inheritdoc cref="LogPatches.Damage"/>
     public UnreadableEntries? Damage => patches.Damage;
 
-    /// <summary>The index of a damaged entry for which a read needs a copy, or 0 if there is none.</summary>
+    /// <summary>
+    /// The index of a damaged entry for which a read needs an intact copy, such as one from another member's log, or 0
+    /// if there is none.
+    /// </summary>
     public long DamagedIndex => Damage?.First ?? 0;
 
     /// <summary>
@@ -281,9 +291,10 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// Takes back the log writer's batch. If the batch was flushed, <see cref="DurableIndex"/> rises to the end of the
-    /// longest prefix whose entries were last written by this batch or an earlier one. An entry that was replaced
-    /// during the flush does not count, because its new version is not on disk yet (rule L7).
+    /// Records that the log writer has finished a batch, or has failed with it. If the batch was flushed,
+    /// <see cref="DurableIndex"/> rises to the end of the longest prefix whose entries were last written by this batch
+    /// or an earlier one. An entry that was replaced during the flush does not count, because its new version is not on
+    /// disk yet (rule L7).
     /// </summary>
     /// <param name="sequence">The sequence of the batch.</param>
     /// <param name="error">The error of the write or the flush, or null if both succeeded. An error fails the log for
@@ -437,7 +448,10 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         baseSequence = batches.Add(new LogMark(0, RecordKind.Base, default, BaseIndex, terms.TermAt(BaseIndex)));
     }
 
-    /// <summary>Ends the renewal if no file holds anything from before <see cref="BeginRenewal"/> any more.</summary>
+    /// <summary>
+    /// Ends the replacement of the log's files (its renewal) if no file holds anything from before
+    /// <see cref="BeginRenewal"/> any more.
+    /// </summary>
     /// <returns>True if no renewal is running now.</returns>
     public bool TryEndRenewal()
     {
@@ -495,8 +509,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// Returns the commit hint that a batch may record, or -1 for none. The hint covers only entries that this batch or
-    /// an earlier one writes (rule L7).
+    /// Returns the commit index that the batch with this sequence number may record as a hint for the next start, or -1
+    /// for none. The hint covers only entries that this batch or an earlier one writes (rule L7).
     /// </summary>
     /// <remarks>
     /// Suppose that entry 7 was replaced in memory and is committed, and the new version waits in the next batch. If
@@ -524,8 +538,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     }
 
     /// <summary>
-    /// Drops the oldest entries from memory while the tail is too large. Unflushed entries always stay, because they
-    /// cannot be read back yet. Entries that are not applied stay up to a higher limit.
+    /// Drops the oldest entries from memory while the entries there take too many bytes. Unflushed entries always stay,
+    /// because they cannot be read back yet. Entries that are not applied stay up to a higher limit.
     /// </summary>
     private void Evict()
     {

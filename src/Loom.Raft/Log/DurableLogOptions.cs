@@ -37,8 +37,8 @@ internal sealed record DurableLogOptions
     public long UnappliedTailBytes { get; init; } = 96 * 1024 * 1024;
 
     /// <summary>
-    /// The distance in bytes between the places in a segment that the <see cref="SegmentIndex"/> remembers. A read
-    /// scans forward from the nearest place.
+    /// The distance in bytes between the offsets in a segment file that the <see cref="SegmentIndex"/> remembers. A
+    /// read scans forward from the nearest one.
     /// </summary>
     public int IndexStrideBytes { get; init; } = 64 * 1024;
 

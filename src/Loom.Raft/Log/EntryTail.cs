@@ -12,12 +12,14 @@ internal sealed class EntryTail(long first)
     private Entry[] ring = new Entry[256];
     private int head;
 
-    /// <summary>The index of the oldest entry here. It equals <see cref="Next"/> if the tail is empty.</summary>
+    /// <summary>
+    /// The index of the oldest entry that is kept in memory. It equals <see cref="Next"/> if none is kept.
+    /// </summary>
     public long First { get; private set; } = first;
 
     public int Count { get; private set; }
 
-    /// <summary>The approximate memory of all entries here, in bytes.</summary>
+    /// <summary>The approximate size of all entries that are kept in memory, in bytes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The index that the next appended entry must have.</summary>
@@ -61,8 +63,8 @@ internal sealed class EntryTail(long first)
     }
 
     /// <summary>
-    /// Removes the entries from <paramref name="index"/> on. If that is below <see cref="First"/>, the tail becomes
-    /// empty and continues at that index.
+    /// Removes the entries from <paramref name="index"/> on. If that is below the oldest one in memory
+    /// (<see cref="First"/>), none is left, and the next entry must have that index.
     /// </summary>
     public void CutFrom(long index)
     {

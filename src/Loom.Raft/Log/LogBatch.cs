@@ -4,8 +4,8 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// A record in a batch that is not an entry: a term with its vote, a new base, or a snapshot. It is written before the
-/// batch's entry at position <paramref name="Before"/>.
+/// A record in a batch that is not an entry: a term with its vote, a new start of the log after a truncation, or a
+/// snapshot. It is written before the batch's entry at position <paramref name="Before"/>.
 /// </summary>
 internal readonly record struct LogMark(
     int Before,
@@ -17,8 +17,8 @@ internal readonly record struct LogMark(
 );
 
 /// <summary>
-/// What the log must know about a snapshot besides its index and term. The entries would have said it, but this log
-/// never had them (rule S3).
+/// What the log must know about a snapshot besides its index and term. That is the cluster time and the configuration,
+/// which come from entries that this log never had (rule S3).
 /// </summary>
 /// <param name="ClusterTime">The cluster time of the last entry in the snapshot (rule T5).</param>
 /// <param name="ConfigurationIndex">The index of the configuration that is in force at the snapshot.</param>
@@ -77,7 +77,7 @@ internal sealed class LogBatch
     internal uint ChecksumBefore { get; set; }
 
     /// <summary>
-    /// The size of the segment that this batch started, or 0 if the batch went into the current segment.
+    /// The size in bytes of the segment file that this batch started, or 0 if the batch went into the current segment.
     /// </summary>
     internal long StartedSegmentBytes { get; set; }
 
@@ -89,7 +89,7 @@ internal sealed class LogBatch
 
     /// <summary>
     /// True if recovery found this batch on disk without proof of its flush, and writes it again. Such a batch may use
-    /// the <see cref="RescueFile"/>.
+    /// the disk space that the <see cref="RescueFile"/> reserves.
     /// </summary>
     internal bool IsWrittenAgain { get; init; }
 
@@ -111,8 +111,9 @@ internal sealed class LogBatch
     }
 
     /// <summary>
-    /// Flushes the batch with fdatasync, and then records the new <see cref="SyncedEnd"/> (rule L4). Only the log
-    /// writer's thread calls it. The caller reports an exception to <see cref="DurableLog.Completed"/>.
+    /// Flushes the batch with fdatasync, and then records how far the log is flushed in the <see cref="SyncedEnd"/>
+    /// file (rule L4). Only the log writer's thread calls it. The caller reports an exception to
+    /// <see cref="DurableLog.Completed"/>.
     /// </summary>
     /// <exception cref="IOException">The flush failed, and the log has failed with it (rule L1).</exception>
     public void Flush()
@@ -157,8 +158,8 @@ internal sealed class LogBatch
     }
 
     /// <summary>
-    /// Removes the entries from an index on, which were superseded before they were written. Marks keep their order
-    /// relative to the remaining entries.
+    /// Removes the entries from an index on, which were superseded before they were written. The batch's other records
+    /// (<see cref="LogMark"/>) keep their order relative to the remaining entries.
     /// </summary>
     internal void CutFrom(long index)
     {

@@ -21,7 +21,9 @@ internal sealed record WantedEntries(IReadOnlyList<EntryRun> Runs, IReadOnlyList
 
     public long Count => Runs.Sum(run => run.Last - run.First + 1) + Configurations.Count;
 
-    /// <summary>Builds a request for the newest of these entries, as many as fit into one request.</summary>
+    /// <summary>
+    /// Builds a request to another log for copies of the newest of these entries, as many as fit into one request.
+    /// </summary>
     /// <param name="descending">The indexes of the entries, the highest first.</param>
     /// <param name="terms">The terms of the log's entries.</param>
     public static WantedEntries Of(IEnumerable<long> descending, TermRuns terms)

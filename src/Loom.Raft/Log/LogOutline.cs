@@ -27,8 +27,8 @@ internal readonly record struct LogOutline(StreamState State, uint Checksum)
     public bool IsClosed { get; init; }
 
     /// <summary>
-    /// The real base of the log. The base of <see cref="State"/> is higher if not all runs or configurations fitted
-    /// into the outline.
+    /// The index before the first entry that the log really holds. That of <see cref="State"/> is higher if not all
+    /// terms or configurations fitted into this summary of the log.
     /// </summary>
     public long BaseIndex { get; init; } = State.BaseIndex;
 

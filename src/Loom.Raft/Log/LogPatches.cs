@@ -22,7 +22,10 @@ internal sealed class LogPatches(LogSegments segments, TermRuns terms)
     private readonly Dictionary<long, Entry> copies = [];
     private long bytes;
 
-    /// <summary>The damage that the last failed read has found, or null if no read waits for a copy.</summary>
+    /// <summary>
+    /// The damaged entries that the last failed read of the log has found, or null if no read waits for intact copies
+    /// of them.
+    /// </summary>
     public UnreadableEntries? Damage { get; private set; }
 
     /// <summary>
@@ -61,7 +64,9 @@ internal sealed class LogPatches(LogSegments segments, TermRuns terms)
         }
     }
 
-    /// <summary>Takes copies of entries that the log holds.</summary>
+    /// <summary>
+    /// Keeps intact copies of entries that the log holds, so that reads use them in place of damaged records.
+    /// </summary>
     public void Add(IEnumerable<Entry> entries)
     {
         if (bytes > MaxBytes)
@@ -76,7 +81,8 @@ internal sealed class LogPatches(LogSegments segments, TermRuns terms)
     }
 
     /// <summary>
-    /// Drops the copies, and the reported damage, outside the range of entries that are still in the log.
+    /// Drops the copies of damaged entries, and the reported damage, outside the range from <paramref name="first"/> to
+    /// <paramref name="last"/> that is still in the log.
     /// </summary>
     public void Keep(long first, long last)
     {

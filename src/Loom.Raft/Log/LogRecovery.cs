@@ -38,8 +38,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
     }
 
     /// <summary>
-    /// Writes the intact records after the proven end again, into a fresh segment, and flushes them there. Then cuts
-    /// off the unused rest of the last old segment (rule L2).
+    /// Writes the intact records whose flush is not proven again, into a fresh segment, and flushes them there. Then
+    /// cuts off the unused rest of the last old segment (rule L2).
     /// </summary>
     /// <remarks>
     /// <para>To flush those records in place is not enough. If the process ended because a flush had failed, the kernel

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// Replays the records of a log in order, to rebuild its state, its terms and the place of each entry. It throws if
-/// records contradict each other. It reads no file itself.
+/// Replays the records of a log in order, to rebuild its state, its terms and the location of each entry on disk. It
+/// throws if records contradict each other. It reads no file itself.
 /// </summary>
 /// <param name="directory">The directory of the log, for error messages.</param>
 /// <param name="index">Receives the places of the entries.</param>
@@ -19,12 +19,18 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     private StreamState? restated;
     private int configurationsToCome;
 
-    /// <summary>The state after the records so far. It exists only once the first restatement has been read.</summary>
+    /// <summary>
+    /// The log's term, vote, indexes and configurations after the records so far. It exists only once their copy at the
+    /// start of the first segment (its restatement) has been read.
+    /// </summary>
     public StreamState State => state!;
 
     public SegmentIndex Index => index;
 
-    /// <summary>True once the current segment's restatement has been read, with all its configurations.</summary>
+    /// <summary>
+    /// True once the copy of the log's state at the start of the current segment (its restatement) has been read, with
+    /// all its configurations.
+    /// </summary>
     public bool IsRestated => restated is not null && configurationsToCome <= 0;
 
     public void BeginSegment()
@@ -34,7 +40,8 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     }
 
     /// <summary>
-    /// Replays one record of the segment with this sequence. It takes any kind of record except the head of a batch.
+    /// Replays one record of the segment file with this sequence number. It takes any kind of record except the header
+    /// that starts a batch.
     /// </summary>
     public void Accept(ScannedRecord record, long sequence)
     {
@@ -68,7 +75,10 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
         }
     }
 
-    /// <summary>Tells the index where the batch starts whose records were just replayed.</summary>
+    /// <summary>
+    /// Tells the <see cref="SegmentIndex"/> in which segment and at which offset the batch starts whose records were
+    /// just replayed.
+    /// </summary>
     public void EndBatch(long sequence, long offset, uint checksumBefore)
     {
         if (batchFirst != 0)
@@ -79,9 +89,9 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     }
 
     /// <summary>
-    /// Throws unless each entry after the base was found. It also looks at the unproven batch, which may hold the base
-    /// that allowed the oldest segments to be freed. That happens if a power cut loses the update of the synced end,
-    /// but not the batch.
+    /// Throws unless the segments hold every entry of the log. It also looks at the last batch, whose flush is not
+    /// proven, because that may record the truncation that allowed the oldest segments to be freed. That happens if a
+    /// power cut loses the update of the <see cref="SyncedEnd"/> file, but not the batch.
     /// </summary>
     public void RequireAllEntries(IEnumerable<UnprovenRecord> unproven, long oldestSegment)
     {
@@ -120,8 +130,9 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     }
 
     /// <summary>
-    /// Replays a part of a segment's restatement. The restatement of the oldest segment sets the initial state. Each
-    /// later one must agree with the records before it.
+    /// Replays a part of a segment's restatement, which is the copy of the log's state at the start of that segment.
+    /// The restatement of the oldest segment sets the initial state. Each later one must agree with the records before
+    /// it.
     /// </summary>
     private void AcceptRestatement(ScannedRecord record, long sequence)
     {

@@ -5,7 +5,10 @@ namespace Loom.Raft.Log;
 /// <summary>The number and the size of one segment file of the log.</summary>
 internal readonly record struct SegmentFile(long Sequence, long Bytes);
 
-/// <summary>An intact record after the proven end of the log. It is not known whether the record was flushed.</summary>
+/// <summary>
+/// An intact record after the point up to which the log is known to be flushed (<see cref="ProvenEnd"/>). It is not
+/// known whether the record was flushed.
+/// </summary>
 internal readonly record struct UnprovenRecord(RecordKind Kind, byte[] Payload);
 
 /// <summary>
@@ -25,7 +28,9 @@ internal sealed class LogScan
         Content = new LogReplay(directory, new SegmentIndex(indexStrideBytes));
     }
 
-    /// <summary>The result of replaying the records up to the proven end.</summary>
+    /// <summary>
+    /// The result of replaying the log's records up to the point that is known to be flushed (<see cref="ProvenEnd"/>).
+    /// </summary>
     public LogReplay Content { get; }
 
     public List<SegmentFile> Segments { get; } = [];
@@ -36,7 +41,9 @@ internal sealed class LogScan
     /// <summary>The checksum of the last record before <see cref="End"/>.</summary>
     public uint EndChecksum { get; private set; }
 
-    /// <summary>The intact records after the proven end. They are at most one batch.</summary>
+    /// <summary>
+    /// The intact records after the point up to which the log is known to be flushed. They are at most one batch.
+    /// </summary>
     public IReadOnlyList<UnprovenRecord> Unproven => unproven;
 
     /// <summary>Scans the log in a directory.</summary>
@@ -74,8 +81,8 @@ internal sealed class LogScan
     }
 
     /// <summary>
-    /// Replays the intact records after the proven end into <see cref="Content"/>. A caller that reports them to other
-    /// members must first write them again and flush them (rule L5).
+    /// Replays the intact records whose flush is not proven into <see cref="Content"/>. A caller that reports them to
+    /// other members must first write them again and flush them (rule L5).
     /// </summary>
     /// <param name="at">The place of their batch on disk.</param>
     public void AcceptUnproven(LogPosition at)

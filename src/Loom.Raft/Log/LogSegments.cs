@@ -14,10 +14,10 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
     private long first = files.Count > 0 ? files[0].Sequence : 1;
     private long last = files.Count > 0 ? files[^1].Sequence : 0;
 
-    /// <summary>The sequence of the oldest file. Any thread may read it.</summary>
+    /// <summary>The sequence number of the oldest segment file. Any thread may read it.</summary>
     public long First => Volatile.Read(ref first);
 
-    /// <summary>The sequence of the newest file that is flushed. Any thread may read it.</summary>
+    /// <summary>The sequence number of the newest segment file that is flushed. Any thread may read it.</summary>
     public long Last => Volatile.Read(ref last);
 
     /// <summary>The total size of the files, in bytes.</summary>
@@ -28,8 +28,9 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
         reader.Read(from, to, ref maxBytes, into);
 
     /// <summary>
-    /// Returns the last index that a read reaches from the same starting place as this entry, or long.MaxValue if that
-    /// is the newest place. Damage at this entry also hides those entries.
+    /// Returns the last index that is read by scanning from the same file offset as this entry, or long.MaxValue if
+    /// that is the newest offset in the <see cref="SegmentIndex"/>. Damage at this entry also hides the entries up to
+    /// there.
     /// </summary>
     public long ReachOf(long entry) => index.Find(entry).ReachesTo;
 
@@ -59,10 +60,14 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
         }
     }
 
-    /// <summary>Forgets the places of the entries up to a new base.</summary>
+    /// <summary>
+    /// Forgets where on disk the entries up to <paramref name="baseIndex"/> are, because they have left the log.
+    /// </summary>
     public void DropBelow(long baseIndex) => index.DropBelow(baseIndex);
 
-    /// <summary>Forgets the places of all entries, because the log starts empty after a new base.</summary>
+    /// <summary>
+    /// Forgets where on disk all entries are, because the log starts empty after <paramref name="baseIndex"/>.
+    /// </summary>
     public void RestartAt(long baseIndex) => index.Clear(baseIndex);
 
     /// <summary>

@@ -51,7 +51,9 @@ internal sealed class LogWriter : IDisposable
     private long offset;
     private uint checksum;
 
-    /// <summary>The end of the last flushed batch, which the head of the next batch records.</summary>
+    /// <summary>
+    /// The position on disk at which the last flushed batch ends, which the header of the next batch records.
+    /// </summary>
     private LogPosition vouched;
     private bool segmentIsNew;
     private bool spareWanted;
@@ -160,7 +162,10 @@ internal sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>Flushes the batch that was just written, and records the new synced end.</summary>
+    /// <summary>
+    /// Flushes the batch that was just written, and records in the <see cref="SyncedEnd"/> file that the log is flushed
+    /// up to there.
+    /// </summary>
     public void Flush()
     {
         ThrowIfFailed();
@@ -196,8 +201,8 @@ internal sealed class LogWriter : IDisposable
     public void PrepareRescue() => rescue.Prepare();
 
     /// <summary>
-    /// Flushes the synced end and closes the files, so that the next start can rely on the synced end even after a
-    /// power cut (rule L4).
+    /// Flushes the record of how far the log is durable (<see cref="SyncedEnd"/>) and closes the files, so that the
+    /// next start can rely on that record even after a power cut (rule L4).
     /// </summary>
     public void Dispose()
     {
@@ -244,8 +249,8 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Returns the file for the next segment, with enough space allocated for its restatement and this batch. If a
-    /// crash leaves the file without a header, recovery removes it.
+    /// Returns the file for the next segment, with enough space allocated for the copy of the log's state at its start
+    /// and for a batch of this size. If a crash leaves the file without a header, recovery removes it.
     /// </summary>
     /// <exception cref="NoSpaceException">There is no space for it; nothing has changed.</exception>
     private NewSegment Obtain(long batchBytes, bool mayUseRescue)
@@ -270,8 +275,8 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Reserves the space that recovery would need to write this batch again. The first batch of a segment needs none,
-    /// because recovery drops that batch if its flush is not proven (rule L5).
+    /// Reserves the disk space in the <see cref="RescueFile"/> that recovery would need to write this batch again. The
+    /// first batch of a segment needs none, because recovery drops that batch if its flush is not proven (rule L5).
     /// </summary>
     private void HoldRescue(long batchBytes)
     {
@@ -289,9 +294,9 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Switches to a new segment. Its header and its restatement (rule L6) go into the buffer before the batch, so that
-    /// one write and one flush cover them all. The previous segment is flushed to its end, and both the header and the
-    /// head of the restatement record that end.
+    /// Switches to a new segment. Its header and its copy of the log's state (the restatement, rule L6) go into the
+    /// buffer before the batch, so that one write and one flush cover them all. The previous segment is flushed to its
+    /// end, and both the header and the head of the restatement record that end.
     /// </summary>
     private void StartSegment(NewSegment next)
     {
@@ -399,8 +404,8 @@ internal sealed class LogWriter : IDisposable
 
     /// <summary>
     /// Fills the next part of the segment with zeros, once the writer has passed the filled part. The zeros are flushed
-    /// with this batch, so that later batches overwrite them, which flushes faster. A spare that is already filled does
-    /// not need this.
+    /// with this batch, so that later batches overwrite them, which flushes faster. A spare segment file that is
+    /// already filled does not need this.
     /// </summary>
     private void FillAhead()
     {

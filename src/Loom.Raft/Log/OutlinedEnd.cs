@@ -5,8 +5,8 @@ namespace Loom.Raft.Log;
 
 /// <summary>
 /// The state of a log at its very end, found without reading its older records, which may be damaged (rule L11). It
-/// comes from the <see cref="LogOutline"/> and the batches after it. After a power cut there may be many such batches,
-/// because the outline is not flushed with each batch.
+/// comes from the stored summary of the log (<see cref="LogOutline"/>) and the batches after it. After a power cut
+/// there may be many such batches, because that summary is not flushed with each batch.
 /// </summary>
 /// <param name="Identity">The cluster and the member that own the log.</param>
 /// <param name="Outline">The stored outline, updated with the later batches.</param>
@@ -32,8 +32,8 @@ internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, Log
     }
 
     /// <summary>
-    /// Returns whether it is certain that damage hides no flushed batch after this end. Such a batch could hold a vote
-    /// or an acknowledged entry.
+    /// Returns whether it is certain that damage hides no flushed batch after the end of the log that was found. Such a
+    /// batch could hold a vote or an acknowledged entry.
     /// </summary>
     public bool IsProven(IFileSystem files, string directory)
     {

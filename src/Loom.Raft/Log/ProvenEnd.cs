@@ -10,8 +10,9 @@ namespace Loom.Raft.Log;
 internal static class ProvenEnd
 {
     /// <summary>
-    /// Returns the proven end, which is the latest of three places: the synced end, the end that the last batch vouches
-    /// for, and the end that the header of a following segment names. At most one batch is intact after it.
+    /// Returns the position up to which the log is known to be flushed. It is the latest of three: the one in the
+    /// <see cref="SyncedEnd"/> file, the one that the last batch's header names as flushed, and the end that the header
+    /// of a following segment names. At most one batch is intact after it.
     /// </summary>
     /// <remarks>
     /// Segments that start after the proven end are removed from <paramref name="found"/>. No batch of theirs was ever
@@ -77,8 +78,8 @@ internal static class ProvenEnd
     }
 
     /// <summary>
-    /// Returns whether a batch after the end of the intact records vouches for a later end. Its head was written only
-    /// after that end was flushed, so the bad record in between is damage.
+    /// Returns whether a batch after the end of the intact records says that the log was flushed beyond that end. Its
+    /// header was written only after that part was flushed, so the bad record in between is damage.
     /// </summary>
     private static bool IsVouched(IFile file, uint segmentChecksum, LogPosition end)
     {

@@ -7,7 +7,10 @@ namespace Loom.Raft.Log;
 /// <summary>The kinds of records in a segment. The values are stored on disk, so never renumber them.</summary>
 internal enum RecordKind : byte
 {
-    /// <summary>The head of a batch, with its size and the end that was flushed before it.</summary>
+    /// <summary>
+    /// The header of a batch of records, with the batch's size and the position up to which the log was flushed before
+    /// it.
+    /// </summary>
     Batch = 1,
 
     /// <summary>
@@ -16,13 +19,15 @@ internal enum RecordKind : byte
     /// </summary>
     Restatement = 2,
 
-    /// <summary>One configuration of a restatement.</summary>
+    /// <summary>One configuration in the copy of the log's state that starts a segment (<c>Restatement</c>).</summary>
     Configuration = 3,
     HardState = 4,
     Entry = 5,
     CommitHint = 6,
 
-    /// <summary>A new base. The entries up to it are no longer part of the log.</summary>
+    /// <summary>
+    /// A truncation, which names the log's new base index. The entries up to that index are no longer part of the log.
+    /// </summary>
     Base = 7,
 
     /// <summary>
@@ -166,8 +171,8 @@ internal static class RecordCodec
 }
 
 /// <summary>
-/// The payload of a <see cref="RecordKind.Batch"/> record: the end that was flushed before the batch was written, the
-/// batch's size with padding, and the number of its other records.
+/// The payload of a <see cref="RecordKind.Batch"/> record: the position up to which the log was flushed before the
+/// batch was written, the batch's size with padding, and the number of its other records.
 /// </summary>
 internal readonly record struct BatchHead(LogPosition Vouched, int Bytes, int Records)
 {

@@ -28,8 +28,8 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     private long heldBytes;
 
     /// <summary>
-    /// Allocates the file when the log opens, before the disk can fill up. If there is no space, the next batch tries
-    /// again.
+    /// Allocates the rescue file, which reserves disk space for a start on a full disk. That happens when the log
+    /// opens, before the disk can fill up. If there is no space, the next batch tries again.
     /// </summary>
     public void Prepare()
     {
@@ -43,7 +43,7 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
         }
     }
 
-    /// <summary>Makes sure that the file durably has at least this size.</summary>
+    /// <summary>Makes sure that the rescue file durably reserves at least this many bytes of disk space.</summary>
     /// <exception cref="NoSpaceException">The disk is full, and no spare segment can be used instead. The file is
     /// unchanged.</exception>
     public void Hold(long bytes)
@@ -77,7 +77,8 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     }
 
     /// <summary>
-    /// Fills the file with zeros. After a full disk it may be a former segment, and still hold old entries.
+    /// Fills the rescue file, which reserves disk space, with zeros. After a full disk it may be a former segment, and
+    /// still hold old entries.
     /// </summary>
     public void Wipe()
     {
@@ -96,7 +97,8 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     }
 
     /// <summary>
-    /// Renames the file to a segment, during recovery. Returns its length, which is at least <paramref name="bytes"/>.
+    /// Turns the rescue file into a segment by renaming it, so that recovery can use its reserved disk space. Returns
+    /// its length, which is at least <paramref name="bytes"/>.
     /// </summary>
     /// <exception cref="NoSpaceException">The file is missing or too short, and the disk is full.</exception>
     public long Become(string segment, long bytes)
@@ -109,8 +111,8 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     }
 
     /// <summary>
-    /// Renames an unfinished segment back to the rescue file, after an earlier start was interrupted while using it. If
-    /// the segment were deleted, another file could take its space.
+    /// Renames an unfinished segment back to the rescue file that reserves disk space, after an earlier start was
+    /// interrupted while using it. If the segment were deleted, another file could take its space.
     /// </summary>
     /// <returns>False if the rescue file exists, so that the segment is not needed.</returns>
     public static bool TryTakeBack(IFileSystem files, string directory, string segment)

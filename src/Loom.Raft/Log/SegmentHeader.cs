@@ -53,9 +53,9 @@ internal readonly record struct SegmentHeader(
         [.. files.ListFiles(directory).Select(SequenceOf).OfType<long>().Order()];
 
     /// <summary>
-    /// Returns the possible seeds for the records of a segment whose header may be damaged: the stored checksum, and
-    /// the one computed from the fields. The result is empty if the header is intact, but belongs to another cluster or
-    /// segment.
+    /// Returns the possible initial values for the checksum chain of the records in a segment whose header may be
+    /// damaged: the stored checksum, and the one computed from the fields. The result is empty if the header is intact,
+    /// but belongs to another cluster or segment.
     /// </summary>
     public static uint[] SeedsOf(ReadOnlySpan<byte> block, ulong clusterId, long sequence)
     {
@@ -69,7 +69,10 @@ internal readonly record struct SegmentHeader(
             : [];
     }
 
-    /// <summary>Writes the header into a block. Returns its checksum, which is the seed for the first record.</summary>
+    /// <summary>
+    /// Writes this header into a segment's first block. Returns its checksum, from which the first record's checksum
+    /// continues.
+    /// </summary>
     public uint Encode(Span<byte> block)
     {
         block[..BlockBytes].Clear();

@@ -1,8 +1,8 @@
 namespace Loom.Raft.Log;
 
 /// <summary>
-/// A place from which entries can be read: the start of a batch, with its first index and the checksum of the record
-/// before it.
+/// A location in a segment file from which entries can be read: the start of a batch, with its first index and the
+/// checksum of the record before it.
 /// </summary>
 internal readonly record struct EntryPlace(long FirstIndex, long Sequence, long Offset, uint ChecksumBefore);
 
@@ -20,8 +20,8 @@ internal sealed class SegmentIndex(int strideBytes)
     private long streamLast = -1;
 
     /// <summary>
-    /// Records a batch with the entries from <paramref name="first"/> to <paramref name="last"/>. Batches must be added
-    /// in their order on disk.
+    /// Records in which segment and at which offset the batch with the entries from <paramref name="first"/> to
+    /// <paramref name="last"/> starts. Batches must be added in their order on disk.
     /// </summary>
     public void Add(long first, long last, long sequence, long offset, uint checksumBefore)
     {
@@ -40,7 +40,8 @@ internal sealed class SegmentIndex(int strideBytes)
     }
 
     /// <summary>
-    /// Returns the place from which to scan for an entry, and the last index for which that scan is valid.
+    /// Returns the location in a segment file from which to scan for an entry, and the last index for which that scan
+    /// is valid.
     /// </summary>
     public (EntryPlace Place, long ReachesTo) Find(long index)
     {
@@ -52,7 +53,9 @@ internal sealed class SegmentIndex(int strideBytes)
         return (places[at], at + 1 < places.Count ? places[at + 1].FirstIndex - 1 : long.MaxValue);
     }
 
-    /// <summary>Returns the nearest place at or before an entry, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the nearest remembered location on disk at or before an entry, or null if there is none.
+    /// </summary>
     public EntryPlace? TryFind(long index)
     {
         int at = PlaceOf(index);
@@ -80,7 +83,9 @@ internal sealed class SegmentIndex(int strideBytes)
         }
     }
 
-    /// <summary>Forgets all places, because the log starts empty after <paramref name="baseIndex"/>.</summary>
+    /// <summary>
+    /// Forgets the locations on disk of all entries, because the log starts empty after <paramref name="baseIndex"/>.
+    /// </summary>
     public void Clear(long baseIndex)
     {
         places.Clear();

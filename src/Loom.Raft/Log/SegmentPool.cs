@@ -37,7 +37,9 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     private long filledTo;
     private long nextSpare;
 
-    /// <summary>True if a filled spare will be needed soon, and there is none.</summary>
+    /// <summary>
+    /// True if a spare segment file that is filled with zeros will be needed soon, and there is none.
+    /// </summary>
     private bool wanted;
     private volatile bool shortOfSpace;
     private Exception? failure;
@@ -63,9 +65,9 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     private bool IsMissing => ready.Count + unwiped.Count + (filling is null ? 0 : 1) < options.SpareSegments;
 
     /// <summary>
-    /// Takes over the spare files that exist when the log opens. It keeps those of full size, as many as are needed,
-    /// and deletes the rest. They count as not filled, because a power cut may have come between allocating and
-    /// filling.
+    /// Takes over the spare segment files that exist when the log opens. It keeps those of full size, as many as are
+    /// needed, and deletes the rest. They count as not filled with zeros, because a power cut may have come between
+    /// allocating and filling.
     /// </summary>
     public void Adopt(IReadOnlyList<string> names)
     {
@@ -90,7 +92,8 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     }
 
     /// <summary>
-    /// Returns a spare of this size, or allocates a new file if none is ready. The log writer's thread calls it.
+    /// Returns a spare segment file of this size, or allocates a new file if none is ready. The log writer's thread
+    /// calls it.
     /// </summary>
     /// <exception cref="NoSpaceException">There is no spare, and no space for a new file.</exception>
     public SpareSegment Take(long bytes) => (bytes == options.SegmentBytes ? TryTake() : null) ?? Create(bytes);
@@ -124,7 +127,10 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Renames a spare that was taken. The log writer's thread calls it.</summary>
+    /// <summary>
+    /// Moves a spare segment file that was taken from the pool to <paramref name="path"/>. The log writer's thread
+    /// calls it.
+    /// </summary>
     /// <exception cref="NoSpaceException">The directory has no room for the name. The spare is back in the
     /// pool.</exception>
     public void Rename(SpareSegment spare, string path)
@@ -141,8 +147,8 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     }
 
     /// <summary>
-    /// Asks for a spare to be filled with zeros. The log writer's thread calls it when the current segment is half
-    /// full.
+    /// Asks for a spare segment file to be filled with zeros. The log writer's thread calls it when the current segment
+    /// is half full.
     /// </summary>
     public void WantSpare()
     {
@@ -235,8 +241,8 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     }
 
     /// <summary>
-    /// Ends the wiping and returns true, if no freed segment and no spare holds an old entry any more. The loop calls
-    /// it.
+    /// Stops overwriting old files with zeros and returns true, if no freed segment and no spare file holds an old
+    /// entry any more. The loop calls it.
     /// </summary>
     public bool TryEndWiping()
     {
@@ -332,7 +338,7 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
-    /// <summary>Fills the next part of a spare with zeros. Returns false if no spare needs that.</summary>
+    /// <summary>Fills the next part of a spare segment file with zeros. Returns false if no spare needs that.</summary>
     private bool FillStep()
     {
         if (filling is null)

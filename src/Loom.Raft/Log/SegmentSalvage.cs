@@ -3,7 +3,9 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
-/// <summary>The place of an intact record, with what is needed to verify the record again.</summary>
+/// <summary>
+/// The location of an intact record in a segment file, with what is needed to verify the record again.
+/// </summary>
 /// <param name="Sequence">The number of its segment.</param>
 /// <param name="Offset">The offset of its first byte.</param>
 /// <param name="Bytes">The size of the whole record.</param>

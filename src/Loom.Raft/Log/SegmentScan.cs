@@ -14,8 +14,8 @@ internal readonly ref struct ScannedRecord(RecordKind kind, long offset, ReadOnl
 }
 
 /// <summary>
-/// Reads the records of one segment in order, and stops at the first one whose checksum does not continue the chain. It
-/// can start after the header, or at any batch for which the previous checksum is known.
+/// Reads the records of one segment in order, and stops at the first one whose checksum does not continue from that of
+/// the previous record. It can start after the header, or at any batch for which the previous checksum is known.
 /// </summary>
 /// <remarks>Invariant: all that the scan has passed, up to <see cref="End"/>, is verified.</remarks>
 internal sealed class SegmentScan
@@ -28,7 +28,7 @@ internal sealed class SegmentScan
     private long batchEnd;
     private int recordsLeft;
 
-    /// <summary>Creates a scan that starts at a batch.</summary>
+    /// <summary>Creates a scan of a segment file that starts at the first record of a batch.</summary>
     /// <param name="file">The segment's file.</param>
     /// <param name="offset">The offset at which the batch starts.</param>
     /// <param name="checksum">The checksum of the record before the batch.</param>
@@ -170,8 +170,8 @@ internal sealed class SegmentScan
     }
 
     /// <summary>
-    /// Makes sure that the window holds the <paramref name="count"/> bytes from <see cref="End"/> on. Returns false if
-    /// the limit or the end of the file comes first.
+    /// Makes sure that the read buffer holds the <paramref name="count"/> bytes after the last verified record
+    /// (<see cref="End"/>). Returns false if the scan's limit or the end of the file comes first.
     /// </summary>
     private bool Fill(int count)
     {

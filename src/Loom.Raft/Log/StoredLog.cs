@@ -13,7 +13,8 @@ internal sealed class StoredLog : IStoredLog
     private readonly SegmentReader reader;
 
     /// <summary>
-    /// The intact entries after the proven end. They count, because a start would write them again and keep them.
+    /// The intact entries after the point up to which the log is known to be flushed. They count, because a start would
+    /// write them again and keep them.
     /// </summary>
     private readonly Entry[] unproven;
 

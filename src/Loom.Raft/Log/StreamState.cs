@@ -41,11 +41,13 @@ internal sealed class StreamState
         HardState = new HardState(start.Term, MemberId.None);
     }
 
-    /// <summary>Creates a state whose base is the start of the first run in <paramref name="terms"/>.</summary>
+    /// <summary>
+    /// Creates the state of a log with these configurations, whose base is the first index in <paramref name="terms"/>.
+    /// </summary>
     public StreamState(List<StoredConfiguration> configurations, TermRuns terms) =>
         (this.configurations, Terms) = (configurations, terms);
 
-    /// <summary>The terms of the base, and of the entries that this state has seen.</summary>
+    /// <summary>The term at the log's base index, and the terms of the entries that were added to this state.</summary>
     public TermRuns Terms { get; }
 
     public long BaseIndex => Terms.Runs[0].First;
@@ -165,7 +167,9 @@ internal sealed class StreamState
                 .SequenceEqual(other.configurations.Select(one => (one.Index, one.Hash)));
     }
 
-    /// <summary>The configurations that a restatement carries.</summary>
+    /// <summary>
+    /// The configurations that are repeated at the start of each new segment, in its copy of this state.
+    /// </summary>
     public IEnumerable<StoredConfiguration> Restated
     {
         get { return configurations; }
@@ -186,8 +190,8 @@ internal sealed class StreamState
     }
 
     /// <summary>
-    /// Decodes a restatement without its configurations. They follow as records of their own, which the caller passes
-    /// to <see cref="AddRestated"/>.
+    /// Decodes the copy of this state that starts a segment (its restatement), without its configurations. They follow
+    /// as records of their own, which the caller passes to <see cref="AddRestated"/>.
     /// </summary>
     public static StreamState DecodeRestatement(ReadOnlySpan<byte> payload, out int configurationsToCome)
     {

@@ -50,11 +50,14 @@ internal sealed class SyncedEnd : IDisposable
     public LogPosition Position { get; private set; }
 
     /// <summary>
-    /// The outline that the file held when it was opened, or null if the creation of the log had not finished.
+    /// The summary of the log that the file raft/synced held when it was opened, or null if the creation of the log had
+    /// not finished.
     /// </summary>
     public LogOutline? Outline { get; private set; }
 
-    /// <summary>Creates the file atomically. It is durable on return.</summary>
+    /// <summary>
+    /// Atomically creates the file raft/synced, which records how far the log is flushed. It is durable on return.
+    /// </summary>
     public static void Create(IFileSystem files, string directory, LogIdentity identity)
     {
         using (SyncedEnd synced = Prepare(files, directory, identity))
@@ -66,7 +69,8 @@ internal sealed class SyncedEnd : IDisposable
     }
 
     /// <summary>
-    /// Creates a temporary file beside the current one. It takes effect only with <see cref="Replace"/>.
+    /// Creates a temporary file that is to replace raft/synced, the record of how far the log is flushed. It takes
+    /// effect only with <see cref="Replace"/>.
     /// </summary>
     public static SyncedEnd Prepare(IFileSystem files, string directory, LogIdentity identity)
     {
@@ -80,8 +84,8 @@ internal sealed class SyncedEnd : IDisposable
     }
 
     /// <summary>
-    /// Replaces the current file with the prepared one, durably. Both slots of the prepared file must be written and
-    /// flushed.
+    /// Durably replaces raft/synced with the file that <c>Prepare</c> has created. Both copies of the position in that
+    /// file (its slots) must be written and flushed.
     /// </summary>
     public static void Replace(IFileSystem files, string directory)
     {
@@ -90,8 +94,8 @@ internal sealed class SyncedEnd : IDisposable
     }
 
     /// <summary>
-    /// Opens the file, and checks that it belongs to <paramref name="identity"/>. If that is null, any member's file is
-    /// accepted, and <see cref="Identity"/> says whose it is.
+    /// Opens the file raft/synced, and checks that it belongs to <paramref name="identity"/>. If that is null, any
+    /// member's file is accepted, and <see cref="Identity"/> says whose it is.
     /// </summary>
     /// <exception cref="CorruptionException">The file is missing, or neither slot is intact.</exception>
     public static SyncedEnd Open(IFileSystem files, string directory, LogIdentity? identity, bool toWrite = true)
@@ -127,8 +131,9 @@ internal sealed class SyncedEnd : IDisposable
     }
 
     /// <summary>
-    /// Records a new position without a flush, which would double the flushes of each batch. The page cache keeps the
-    /// position if the process is killed, but not in a power cut.
+    /// Records up to which position the log is flushed, with the log's summary. It does not flush this record, because
+    /// that would double the flushes of each batch. The page cache keeps the position if the process is killed, but not
+    /// in a power cut.
     /// </summary>
     public void Write(LogPosition position, LogOutline? outline)
     {

@@ -10,7 +10,10 @@ internal sealed class TermRuns
 
     public TermRuns(long baseIndex, long baseTerm) => runs.Add((baseIndex, baseTerm));
 
-    /// <summary>The first index and the term of each run of entries. There is at least one run.</summary>
+    /// <summary>
+    /// The first index and the term of each range of consecutive entries with the same term. There is at least one
+    /// range.
+    /// </summary>
     public IReadOnlyList<(long First, long Term)> Runs => runs;
 
     public TermRuns Copy()

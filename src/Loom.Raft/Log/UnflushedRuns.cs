@@ -17,7 +17,9 @@ internal sealed class UnflushedRuns
         }
     }
 
-    /// <summary>Forgets the entries from an index on, because they are superseded.</summary>
+    /// <summary>
+    /// Forgets which batches write the entries from an index on, because those entries are superseded.
+    /// </summary>
     public void CutFrom(long index)
     {
         while (runs.Count > 0 && runs[^1].First >= index)
@@ -37,7 +39,8 @@ internal sealed class UnflushedRuns
     }
 
     /// <summary>
-    /// Returns the highest index up to which all entries were last written by this batch or an earlier one.
+    /// Returns the highest index up to which all entries were last written by the batch with this sequence number or an
+    /// earlier one. That is <paramref name="lastIndex"/> if no later batch writes any entry.
     /// </summary>
     public long WrittenBy(long sequence, long lastIndex)
     {
@@ -45,7 +48,9 @@ internal sealed class UnflushedRuns
         return written < runs.Count ? runs[written].First - 1 : lastIndex;
     }
 
-    /// <summary>Forgets the batches up to this sequence, because they are flushed.</summary>
+    /// <summary>
+    /// Forgets which entries the batches up to this sequence number write, because those batches are flushed.
+    /// </summary>
     public void DropUpTo(long sequence) => runs.RemoveRange(0, CountUpTo(sequence));
 
     private int CountUpTo(long sequence)

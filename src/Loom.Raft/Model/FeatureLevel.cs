@@ -21,8 +21,8 @@ internal static class FeatureLevel
     public const int Invented = First + 1;
 
     /// <summary>
-    /// The environment variable that makes a process support <see cref="Invented"/>. It is for tests, and is not a
-    /// setting.
+    /// The environment variable that makes a process support a feature level that no release has
+    /// (<see cref="Invented"/>). It is for tests, and is not a setting.
     /// </summary>
     public const string InventingVariable = "TEST_OF_LOOM_INVENTS_A_LEVEL";
 

@@ -15,7 +15,8 @@ namespace Loom.Raft.Model;
 internal readonly record struct HistoryPosition(ulong Cluster, ulong Leader, long Term, long Index)
 {
     /// <summary>
-    /// Returns the four numbers in hexadecimal, separated by dots. A client interprets only the last one.
+    /// Returns the cluster, the leader's process, the term and the index in hexadecimal, separated by dots. A client
+    /// interprets only the last one.
     /// </summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Cluster:x}.{Leader:x}.{Term:x}.{Index:x}");

@@ -38,7 +38,8 @@ internal readonly record struct LeaderNote(ulong Process, long StartedAt, ulong 
     }
 
     /// <summary>
-    /// Returns the note in the entry, or a note of zeros if the entry has none, as under a leader that a test drives.
+    /// Returns the facts about the leader's process that the first entry of a term holds, or a note of zeros if the
+    /// entry has none, as under a leader that a test drives.
     /// </summary>
     public static LeaderNote Of(in Entry entry)
     {

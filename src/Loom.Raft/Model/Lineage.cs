@@ -25,7 +25,8 @@ internal readonly record struct EarlierCluster(ulong Id, ulong TokenProof);
 internal sealed record Lineage
 {
     /// <summary>
-    /// The number of terms that are kept. A position in an older term counts as belonging to another history.
+    /// The number of recent terms that a lineage records. An entry of an older term cannot be recognized, and counts as
+    /// belonging to another history.
     /// </summary>
     public const int MaxTerms = 1024;
 
@@ -36,7 +37,7 @@ internal sealed record Lineage
     /// <summary>The id of the cluster, or 0 if there is none yet.</summary>
     public ulong Cluster { get; init; }
 
-    /// <summary>The index of the last entry that this lineage covers.</summary>
+    /// <summary>The index of the last committed entry whose term this lineage records.</summary>
     public long Index { get; init; }
 
     /// <summary>
@@ -58,8 +59,8 @@ internal sealed record Lineage
     public Ancestry Ancestry => new(Cluster, FormedAt, [.. Earlier.Select(one => one.Id)]);
 
     /// <summary>
-    /// Returns whether this history has the entry at the position, and thus all entries before it. It also returns
-    /// false if this replica merely has not reached that entry yet.
+    /// Returns whether the log that produced this state has the entry that <paramref name="position"/> identifies, and
+    /// thus all entries before it. It also returns false if this replica merely has not reached that entry yet.
     /// </summary>
     public bool Contains(in HistoryPosition position)
     {
@@ -76,8 +77,8 @@ internal sealed record Lineage
     }
 
     /// <summary>
-    /// Returns the term of an entry of this history, or null if the entry is newer, or older than the terms that are
-    /// kept.
+    /// Returns the term of the committed entry at an index, or null if the entry is newer than this lineage, or older
+    /// than the terms that are kept.
     /// </summary>
     public long? TermAt(long index) =>
         index <= Index && Terms.LastOrDefault(one => one.First <= index) is { Term: > 0 } found ? found.Term : null;
@@ -87,7 +88,8 @@ internal sealed record Lineage
         LeaderNote.ProofOf(tokenHash) is var proof && Earlier.Any(one => one.TokenProof == proof);
 
     /// <summary>
-    /// Returns the lineage after these consecutive committed entries. Entries that it already covers are skipped.
+    /// Returns a copy of this lineage that also records these consecutive committed entries and their terms. Entries
+    /// that it already covers are skipped.
     /// </summary>
     public Lineage After(IReadOnlyList<Entry> entries)
     {

@@ -126,7 +126,8 @@ public sealed record RaftNodeStatus
     internal bool IsCutOff { get; init; }
 
     /// <summary>
-    /// The flush or the write that this replica waits for, whether it is overdue or not. It is null if there is none.
+    /// Describes the flush or the write that this replica waits for, and when that wait counts as too long. It is null
+    /// if the replica waits for neither.
     /// </summary>
     internal Model.WriteStall? Wait { get; init; }
 

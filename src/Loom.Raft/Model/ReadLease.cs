@@ -18,7 +18,8 @@ namespace Loom.Raft.Model;
 internal sealed record ReadLease(long Term, long Until, long Index, long Applied, PendingEntry? Newest)
 {
     /// <summary>
-    /// The maximum number of pending writes that a reader examines. It waits for all older ones, whatever they write.
+    /// The maximum number of received but unapplied writes that a read under a lease checks for its keys. The read
+    /// waits for all older ones, whatever they write.
     /// </summary>
     public const int MaxPending = 1024;
 
@@ -28,7 +29,10 @@ internal sealed record ReadLease(long Term, long Until, long Index, long Applied
     /// </summary>
     public string Scope { get; init; } = "";
 
-    /// <summary>Returns the index of the newest entry that a read must wait for, or 0 if it need not wait.</summary>
+    /// <summary>
+    /// Returns the index of the newest entry that must be applied before a read under this lease, or 0 if it need not
+    /// wait.
+    /// </summary>
     /// <param name="scope">The part of the state that the read looks at.</param>
     /// <param name="affects">Returns whether a command may change the result of that read.</param>
     public long IndexFor<TScope>(TScope scope, Func<PendingEntry, TScope, bool> affects)

@@ -19,12 +19,15 @@ internal sealed class SilenceDetector(long interval)
     /// </summary>
     private const double Threshold = 8;
 
-    /// <summary>The number of heartbeats that are needed for a timeout. Fewer say too little about a link.</summary>
+    /// <summary>
+    /// The number of heartbeats that must have arrived before a timeout is computed from them. Fewer say too little
+    /// about a link.
+    /// </summary>
     private const int LeastBeats = 8;
 
     /// <summary>
-    /// The smallest deviation that is assumed, in nanoseconds. A busy machine delays a thread by tens of milliseconds,
-    /// however short the interval is.
+    /// The smallest standard deviation of the gaps between heartbeats that is assumed, in nanoseconds. A busy machine
+    /// delays a thread by tens of milliseconds, however short the interval is.
     /// </summary>
     private const long SchedulingDeviation = 15_000_000;
 
@@ -41,15 +44,19 @@ internal sealed class SilenceDetector(long interval)
     private readonly long leastDeviation = LeastDeviationOf(interval);
     private readonly long halfInterval = interval / 2;
 
-    /// <summary>The sum of the learned gaps. DotNext sees it as its clock.</summary>
+    /// <summary>
+    /// The sum of the gaps between heartbeats so far, in nanoseconds. It serves as the clock of DotNext's phi accrual
+    /// failure detector.
+    /// </summary>
     private long elapsed = interval;
     private long unusual = interval;
     private int beats;
     private bool hasBacklog;
 
     /// <summary>
-    /// Nanoseconds that are added to and subtracted from the gaps in turn. With perfectly even gaps, DotNext's phi can
-    /// become NaN permanently (findings/dotnext-phi-even-beats.sh).
+    /// Nanoseconds that are added to and subtracted from the gaps between heartbeats in turn. With perfectly even gaps,
+    /// the suspicion level (phi) of DotNext's failure detector can become NaN permanently
+    /// (findings/dotnext-phi-even-beats.sh).
     /// </summary>
     private long dither = 50_000;
 

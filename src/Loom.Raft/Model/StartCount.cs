@@ -15,10 +15,10 @@ internal readonly record struct StartCount(ulong Starts, IReadOnlyList<ulong> Ea
     /// </summary>
     public const int MaxEarlier = 63;
 
-    /// <summary>The count of a member that has not formed yet.</summary>
+    /// <summary>A count of zero starts, for a member whose cluster has not formed yet.</summary>
     public static StartCount None { get; } = new(0, []);
 
-    /// <summary>Returns the count after one more start.</summary>
+    /// <summary>Returns a copy that counts one more start of the member's process.</summary>
     /// <param name="last">The random number of the process of the latest start so far. It is ignored if there was
     /// none.</param>
     public StartCount Next(ulong last) => new(Starts + 1, Starts == 0 ? [] : [last, .. Earlier.Take(MaxEarlier - 1)]);

@@ -74,7 +74,8 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
     }
 
     /// <summary>
-    /// Records a batch that the applier has applied. Returns false if the state now differs from that of the source.
+    /// Records a batch of entries that the observer has applied. Returns false if its state now differs from that of
+    /// the member that feeds it.
     /// </summary>
     public bool Applied(AppliedBatch batch)
     {
@@ -91,7 +92,8 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
     }
 
     /// <summary>
-    /// Records that the applier has switched to the snapshot, and returns the work item that it was given for that.
+    /// Records that the applier has switched to the snapshot that it was installing, and returns the work item that it
+    /// was given for that.
     /// </summary>
     public InstallWork Installed(in OpenedState state)
     {
@@ -101,7 +103,7 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
         return work;
     }
 
-    /// <summary>Drops all that is queued, because the observer applies nothing more.</summary>
+    /// <summary>Drops all queued entries and snapshots, because the observer applies nothing more.</summary>
     public void Discard()
     {
         foreach (SnapshotCollected snapshot in waiting.OfType<SnapshotCollected>())
@@ -163,8 +165,8 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
             : null;
 
     /// <summary>
-    /// One unit of work at the applier: the source's hash after its last entry, and the last configuration among its
-    /// entries, if any.
+    /// What an observer remembers of one batch of entries while the applier has it: the hash that its source had after
+    /// the batch's last entry, and the last configuration among its entries, if any.
     /// </summary>
     private readonly record struct Work(UInt128 Hash, ConfigurationAt? Members);
 }

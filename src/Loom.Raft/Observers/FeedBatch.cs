@@ -29,8 +29,8 @@ internal readonly record struct SourceView(long Term, MemberId Leader, long Appl
 internal sealed record SourceChanged(MemberId Source) : ReplicaEvent;
 
 /// <summary>
-/// The event that the observer has left its history, for example because the cluster was restored. Its next snapshot
-/// belongs to the new history (rule H3).
+/// The event that the observer has given up its state because the cluster's history has changed, for example in a
+/// restore from a backup. Its next snapshot belongs to the new history (rule H3).
 /// </summary>
 internal sealed record HistoryLeft : ReplicaEvent;
 

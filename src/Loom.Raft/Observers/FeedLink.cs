@@ -11,8 +11,8 @@ namespace Loom.Raft.Observers;
 internal sealed class FeedLink(FeedSource source, PolledConnection connection, PeerHello observer) : IDisposable
 {
     /// <summary>
-    /// The maximum number of frames that are read in one turn, so that an observer that sends without a pause does not
-    /// delay the others.
+    /// The maximum number of frames (pieces of messages) that are read from one observer before the others are served,
+    /// so that an observer that sends without a pause does not delay the others.
     /// </summary>
     private const int MostFrames = 16;
 
@@ -52,7 +52,9 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     public bool Receives => !requests.IsRelaying;
 
     /// <summary>
-    /// Returns when this link next has work even if no news comes from its socket or from the member, in nanoseconds.
+    /// Returns the time in nanoseconds at which this connection to an observer next has work, even if no news comes
+    /// from its socket or from the member. <paramref name="nextRound"/> is the time at which new entries next go to all
+    /// observers.
     /// </summary>
     public long DueAt(long nextRound) =>
         (Receives && connection.IsReadable) || (connection.IsIdle && IsUrgent) ? long.MinValue
@@ -107,8 +109,8 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     }
 
     /// <summary>
-    /// Schedules a heartbeat, and throws if the observer is silent or too slow. It is called once in each heartbeat
-    /// interval.
+    /// Schedules a heartbeat to the observer, and throws if that observer is silent or too slow. It is called once in
+    /// each heartbeat interval.
     /// </summary>
     public void Tick(long now)
     {
@@ -169,8 +171,9 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     }
 
     /// <summary>
-    /// Returns whether the observer belongs to this member's history. If not, it tells the observer so. This member has
-    /// just passed a read barrier, so it has every entry that any source of the same history can have sent (rule H1).
+    /// Returns whether this member's log continues the state that the observer has, which may not be so after a restore
+    /// or a loss of entries. If not, it tells the observer so. This member has just confirmed that it is up to date, so
+    /// it has every entry that any source of the same history can have sent (rule H1).
     /// </summary>
     private bool Continues(Subscription request)
     {

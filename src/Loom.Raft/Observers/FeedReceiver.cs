@@ -29,7 +29,8 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private volatile Lineage lineage = Lineage.Empty;
 
     /// <summary>
-    /// The lineage of what was received, or of the history that is going to replace it. Any thread may read it.
+    /// The terms and restores that have produced what this observer has received, or those of the cluster history that
+    /// is going to replace it after a restore. Any thread may read it.
     /// </summary>
     public Lineage Lineage => lineage;
 
@@ -56,8 +57,8 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     public void Switched() => awaitsSwitch = false;
 
     /// <summary>
-    /// Forgets what was received, and moves to the history <paramref name="next"/>. The next source must belong to that
-    /// history, and will send a snapshot.
+    /// Forgets what the observer has received, and moves to the cluster history <paramref name="next"/>, as after a
+    /// restore from a backup. The next source must belong to that history, and will send a snapshot.
     /// </summary>
     public void Restart(Lineage next) => (Received, lineage) = (0, next);
 
@@ -101,8 +102,8 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     }
 
     /// <summary>
-    /// Handles one frame from the source. <see cref="ReceiveAll"/> calls it, and so does the simulator, which has no
-    /// sockets.
+    /// Decodes one message from the member that feeds this observer, and passes its content on to the loop, or to the
+    /// snapshot that is arriving. <see cref="ReceiveAll"/> calls it, and so does the simulator, which has no sockets.
     /// </summary>
     public void Take(FrameKind kind, ReadOnlyMemory<byte> body, MemberId source, ulong clusterId)
     {

@@ -27,7 +27,7 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
     public bool IsRelaying { get; private set; }
 
     /// <summary>
-    /// The highest index for which a caller of the observer is waiting. Entries up to it are sent at once.
+    /// The highest log index for which a read or a write on the observer is waiting. Entries up to it are sent at once.
     /// </summary>
     public long Awaited { get; private set; }
 
@@ -36,7 +36,9 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
 
     public bool HasResponses => receipts.Count + responses.Count > 0 || echo is not null;
 
-    /// <summary>Handles one frame from the observer.</summary>
+    /// <summary>
+    /// Handles one message from the observer, which holds writes for the leader, a request for a read index, or a ping.
+    /// </summary>
     /// <exception cref="WireException">No correct observer sends this frame.</exception>
     public void Take(FrameKind kind, ReadOnlySpan<byte> body)
     {

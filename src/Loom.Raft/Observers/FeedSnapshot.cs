@@ -19,7 +19,8 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
     private TransferPosition at = TransferPosition.Start;
 
     /// <summary>
-    /// The index of the snapshot, or null until it has been offered. From then on, the entries after it may be sent.
+    /// The log index at which the snapshot was taken, or null until the snapshot has been offered to the observer. From
+    /// then on, the entries after it may be sent.
     /// </summary>
     public long? Index => shared?.Index;
 
@@ -27,7 +28,7 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
     public long DueAt { get; private set; } = long.MaxValue;
 
     /// <summary>
-    /// Queues the next message of the snapshot, if one is due. Returns true if that was the last one.
+    /// Queues the next message of the snapshot for the observer, if one is due. Returns true if that was the last one.
     /// </summary>
     public bool Advance(long now)
     {
@@ -57,7 +58,9 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
         return false;
     }
 
-    /// <summary>Checks that neither the capture nor the transfer has exceeded its time limit.</summary>
+    /// <summary>
+    /// Throws if capturing the member's state, or sending that snapshot to the observer, has exceeded its time limit.
+    /// </summary>
     /// <exception cref="IOException">The capture or the transfer has taken too long.</exception>
     public void CheckAge(long now)
     {

@@ -21,14 +21,15 @@ internal sealed class FeedSource
     private const long BatchBytes = 256 << 10;
 
     /// <summary>
-    /// Rounds of sending to all observers may take one part in this many of the thread's time, which is a fifth of a
-    /// core. Entries that arrive between two rounds are sent together.
+    /// Sending new entries to all observers may take one part in this many of the thread's time, which is a fifth of a
+    /// core. The thread pauses for the rest, and the entries that arrive during a pause are sent together.
     /// </summary>
     private const int PauseFactor = 5;
     private const long LongestPause = 20_000_000;
 
     /// <summary>
-    /// Pauses below this many nanoseconds are skipped, so that with few observers each entry is sent at once.
+    /// A pause between two sends to all observers is skipped if it is below this many nanoseconds, so that with few
+    /// observers each entry is sent at once.
     /// </summary>
     private const long ShortestPause = 1_000_000;
 
@@ -98,8 +99,8 @@ internal sealed class FeedSource
     public void Add(PolledConnection connection, PeerHello observer) => links.Add(new(this, connection, observer));
 
     /// <summary>
-    /// Does all work that is due, and tells the poller which sockets to wait for. Returns when it must be called again,
-    /// in nanoseconds.
+    /// Receives from all observers, sends them what is due, and tells the poller which sockets to wait for. Returns
+    /// when it must be called again, in nanoseconds.
     /// </summary>
     public long Turn(SocketPoller poller)
     {
@@ -126,7 +127,7 @@ internal sealed class FeedSource
 
     /// <summary>
     /// Calls <paramref name="confirmed"/> once the member has applied all that was committed before this call. If the
-    /// member cannot confirm that, the link is closed.
+    /// member cannot confirm that, the connection to the observer (<paramref name="link"/>) is closed.
     /// </summary>
     public void Confirm(FeedLink link, Action confirmed) => Member.ReadIndex(mayUseLease: false, index =>
         {
@@ -141,8 +142,9 @@ internal sealed class FeedSource
         });
 
     /// <summary>
-    /// Returns the encoded batch of the entries after a cursor, or a heartbeat if there are none, and the new cursor.
-    /// Observers at the same cursor share the bytes.
+    /// Returns the encoded batch of the entries after <paramref name="cursor"/>, which is the last index that an
+    /// observer was sent, or a heartbeat if there are none. It also returns the new cursor. Observers at the same
+    /// cursor share the bytes.
     /// </summary>
     /// <exception cref="IOException">The tail no longer has these entries.</exception>
     public (long Cursor, IReadOnlyList<ReadOnlyMemory<byte>> Parts) BatchAfter(long cursor)

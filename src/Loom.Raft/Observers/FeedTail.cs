@@ -8,12 +8,14 @@ namespace Loom.Raft.Observers;
 internal sealed class FeedTail
 {
     /// <summary>
-    /// The size of the tail while a member has no observers, in bytes. It is enough for an observer whose source has
-    /// just died.
+    /// The max bytes of recently applied entries that a member keeps in memory for observers while it feeds none. It is
+    /// enough for an observer whose source has just died.
     /// </summary>
     public const long IdleBytes = 4 << 20;
 
-    /// <summary>The size of the tail while a member feeds an observer, in bytes.</summary>
+    /// <summary>
+    /// The max bytes of recently applied entries that a member keeps in memory while it feeds an observer.
+    /// </summary>
     public const long FeedingBytes = 64 << 20;
 
     private const int BytesOfEntry = 96;
@@ -44,12 +46,15 @@ internal sealed class FeedTail
         return size;
     }
 
-    /// <summary>Returns whether all entries after this index are in the tail, or are still to come.</summary>
+    /// <summary>
+    /// Returns whether an observer that has the entries up to this index can be sent all later ones, because they are
+    /// still in memory or are yet to come.
+    /// </summary>
     public bool Continues(long index) => index >= Volatile.Read(ref baseIndex);
 
     /// <summary>
-    /// Empties the tail, because the member's state now stands at this index without having applied the entries before
-    /// it, as after a snapshot.
+    /// Drops all entries that are kept for observers, because the member's state now stands at this index without
+    /// having applied the entries before it, as after a snapshot.
     /// </summary>
     public void Restart(long index)
     {
@@ -61,8 +66,8 @@ internal sealed class FeedTail
     }
 
     /// <summary>
-    /// Adds a batch of applied entries with the hash after it, and drops the oldest batches that exceed the size limit.
-    /// The newest batch always stays, however large it is.
+    /// Adds a batch of applied entries with the state's rolling hash after that batch, and drops the oldest batches
+    /// that exceed the size limit. The newest batch always stays, however large it is.
     /// </summary>
     public void Add(IReadOnlyList<Entry> applied, UInt128 hash)
     {

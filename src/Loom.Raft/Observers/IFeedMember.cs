@@ -25,8 +25,8 @@ internal interface IFeedMember
     string? RefusalOf(PeerHello observer, PolledConnection connection);
 
     /// <summary>
-    /// Runs a linearizable read barrier. It calls <paramref name="done"/> with the read index once this member has
-    /// applied that index, or with -1 if the barrier fails.
+    /// Waits until this member is up to date enough for a linearizable read, for an observer. It calls
+    /// <paramref name="done"/> with the read index once this member has applied that index, or with -1 if that fails.
     /// </summary>
     void ReadIndex(bool mayUseLease, Action<long> done);
 

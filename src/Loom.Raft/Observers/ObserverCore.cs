@@ -248,9 +248,9 @@ internal sealed class ObserverCore
     }
 
     /// <summary>
-    /// Fails all pending calls and starts over with a new session, because the cluster has moved to another history
-    /// (rule H3). The old session may exist in the new history too, so none of its writes is retried. New calls are
-    /// refused until the next state is in force, because its indexes may be lower.
+    /// Fails all pending calls and starts over with a new session, because the cluster has moved to another history, as
+    /// after a restore from a backup (rule H3). The old session may exist in the new history too, so none of its writes
+    /// is retried. New calls are refused until the next state is in force, because its indexes may be lower.
     /// </summary>
     private void LeaveHistory()
     {
@@ -371,8 +371,9 @@ internal sealed class ObserverCore
         : StallCause.Apply;
 
     /// <summary>
-    /// Adds a manifest to a captured state, or returns null if the capture cannot be used. The applier has reported all
-    /// earlier work, so the configuration known here is that of the state.
+    /// Turns a captured state of this observer into a snapshot by adding its description (the manifest), or returns
+    /// null if the capture cannot be used. The applier has reported all earlier work, so the configuration known here
+    /// is that of the state.
     /// </summary>
     private CapturedSnapshot? Describe(IStateSnapshot? state)
     {

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// Manages the captured states of a source. Observers that start at about the same time share one capture (rule O6).
+/// Manages the snapshots that a member captures for its observers. Observers that start at about the same time share
+/// one capture (rule O6).
 /// </summary>
 /// <param name="tail">The recent entries. A capture takes new readers only while the entries after it are still
 /// there.</param>
@@ -27,9 +28,9 @@ internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<lon
     public bool IsEmpty => held.Count == 0 && !isCapturing;
 
     /// <summary>
-    /// Returns a capture that is newer than the index <paramref name="after"/>, for which the caller must later call
-    /// <see cref="Leave"/>. If there is none yet, it starts one when the limits allow that and returns null, and the
-    /// caller must ask again.
+    /// Returns a captured snapshot of the member's state that is newer than the index <paramref name="after"/>, for
+    /// which the caller must later call <see cref="Leave"/>. If there is none yet, it starts one when the limits allow
+    /// that and returns null, and the caller must ask again.
     /// </summary>
     public SharedCapture? Join(long after)
     {
@@ -51,7 +52,9 @@ internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<lon
 
     public void Leave(SharedCapture shared) => (shared.Readers, shared.UsedAt) = (shared.Readers - 1, now());
 
-    /// <summary>Frees the captures that have no reader and will get none.</summary>
+    /// <summary>
+    /// Frees the captured snapshots that no observer is downloading, and that will not be given to another one.
+    /// </summary>
     /// <param name="closes">True if the source is closing, so that no capture gets another reader.</param>
     public void Sweep(bool closes = false)
     {

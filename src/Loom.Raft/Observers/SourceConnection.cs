@@ -59,7 +59,9 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         return null;
     }
 
-    /// <summary>Waits for the next frame from the source. Its body is valid until the next call.</summary>
+    /// <summary>
+    /// Waits for the next message from the member that feeds this observer. Its body is valid until the next call.
+    /// </summary>
     /// <param name="silence">The nanoseconds without any byte after which the source counts as lost.</param>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive(long silence)
     {
@@ -87,7 +89,8 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     }
 
     /// <summary>
-    /// Sends the queued messages, and a ping each second, until the connection ends. The sending thread runs it.
+    /// Sends the observer's queued messages to its source, and a ping each second, until the connection ends. The
+    /// sending thread runs it.
     /// </summary>
     public void SendAll(SourceClock clock, RaftNodeOptions own)
     {

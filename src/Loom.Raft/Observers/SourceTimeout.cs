@@ -21,14 +21,17 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
     private long longestWait;
 
     /// <summary>
-    /// The silence that <see cref="NoteFalseAlarm"/> has reported from another thread, until the next message records
-    /// it. It is 0 if there is none.
+    /// For how many nanoseconds a source was silent that the observer then wrongly gave up.
+    /// <see cref="NoteFalseAlarm"/> sets it from another thread, and it stays until the next message records it. It is
+    /// 0 if there is none.
     /// </summary>
     private long falseAlarm;
 
     public long Longest { get; } = Math.Max(4 * Interval, electionTimeout);
 
-    /// <summary>The timeout for the next message, in nanoseconds.</summary>
+    /// <summary>
+    /// How long the observer waits for the next message before it gives up its source, in nanoseconds.
+    /// </summary>
     public long Current { get; private set; }
 
     /// <summary>

@@ -28,8 +28,8 @@ internal readonly record struct ClientProposal
     public ProposalId Id { get; }
 
     /// <summary>
-    /// The sequence below which the client will retry nothing. A request to open a session has the owner's incarnation
-    /// here.
+    /// The sequence number below which the client will retry none of its writes. A request to open a session has the
+    /// owner's incarnation here.
     /// </summary>
     public long Floor { get; }
 
@@ -43,8 +43,9 @@ internal readonly record struct ClientProposal
         new(new ProposalId(0, (long)owner.Nonce), (long)owner.Incarnation);
 
     /// <summary>
-    /// Returns the proposal with these numbers, or null if they are impossible in any session. They come from outside,
-    /// and must not reach the log unchecked.
+    /// Returns the id of a remote client's write with this session, sequence number and floor (the sequence below which
+    /// the client retries nothing), or null if these numbers are impossible in any session. They come from outside, and
+    /// must not reach the log unchecked.
     /// </summary>
     public static ClientProposal? At(long session, long sequence, long floor) =>
         session > 0 && floor > 0 && floor <= sequence && sequence < MaxSequence && sequence - floor < OutcomeWindow.Size

@@ -9,8 +9,9 @@ namespace Loom.Raft.Proposals;
 internal static class EntryScope
 {
     /// <summary>
-    /// Returns the value for <see cref="Consensus.RaftCoreOptions.LeaseScopeTest"/>, built from the state machine's
-    /// parser of scopes. It is null if there is no parser.
+    /// Returns a function that turns the text of a read lease's scope (the part of the state that it covers) into a
+    /// test of whether an entry may change that part (<see cref="Consensus.RaftCoreOptions.LeaseScopeTest"/>). It uses
+    /// the state machine's parser of such texts, and is null if there is no parser.
     /// </summary>
     public static Func<string, Predicate<Entry>>? TestOf(Func<string, ILeaseScope>? parse)
     {

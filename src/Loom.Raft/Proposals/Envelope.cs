@@ -38,13 +38,19 @@ internal static class Envelope
     /// <summary>The length of the payload of an entry that opens a session. That payload is a member id.</summary>
     public const int OpenSessionPayloadBytes = 8;
 
-    /// <summary>Returns whether the body of an entry of this kind is an envelope.</summary>
+    /// <summary>
+    /// Returns whether the body of an entry of this kind is an envelope, which means that it starts with a header with
+    /// the proposal's id and a checksum.
+    /// </summary>
     public static bool Has(EntryKind kind) => kind is EntryKind.Command or EntryKind.OpenSession;
 
     public static byte[] Encode(EntryKind kind, ProposalId id, long floor, ReadOnlySpan<byte> payload) =>
         Seal(kind, id, floor, new ProposalBody(payload));
 
-    /// <summary>Writes the envelope in front of the payload. From now on the bytes must not change.</summary>
+    /// <summary>
+    /// Writes the header with the proposal's id and a checksum in front of the payload, and returns the bytes of both
+    /// as the body of an entry. From now on the bytes must not change.
+    /// </summary>
     public static byte[] Seal(EntryKind kind, ProposalId id, long floor, ProposalBody body, int writes = 1)
     {
         Span<byte> span = body.Bytes;
@@ -59,8 +65,8 @@ internal static class Envelope
     }
 
     /// <summary>
-    /// Reads the id and the floor without verifying the checksum. Use it to find the sender of an entry that is already
-    /// in the log.
+    /// Reads from an entry's body the write's id, and the sequence below which its sender retries nothing, without
+    /// verifying the checksum. Use it to find the sender of an entry that is already in the log.
     /// </summary>
     public static EnvelopeHeader ReadHeader(ReadOnlySpan<byte> body) =>
         new(

@@ -28,14 +28,19 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
 
     private readonly Queue<Pending> ready = new();
 
-    /// <summary>The proposal of each forwarded attempt that has no receipt yet, by the attempt's tag.</summary>
+    /// <summary>
+    /// The proposals that were sent to the leader and not acknowledged yet, by the tag that identifies each sending
+    /// (attempt).
+    /// </summary>
     private readonly Dictionary<ulong, Pending> unreceipted = [];
 
     private readonly SortedSet<MemberId> connected = [];
     private long bytesInFlight;
     private ulong nextTag = firstTag == 0 ? 1 : firstTag;
 
-    /// <summary>How long an attempt may go without a receipt before it is retried, in ns.</summary>
+    /// <summary>
+    /// How long a proposal that was sent to the leader may go without a receipt before it is sent again, in ns.
+    /// </summary>
     public long ResendAfter => options.ElectionTimeout;
 
     /// <summary>The backoff after a refusal, in ns.</summary>
@@ -59,7 +64,7 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
 
     public void Disconnected(MemberId peer) => connected.Remove(peer);
 
-    /// <summary>Queues a proposal for the next <see cref="Flush"/>.</summary>
+    /// <summary>Queues a proposal, which the next <see cref="Flush"/> sends to the leader.</summary>
     public void Enqueue(Pending pending)
     {
         Set(pending, PendingState.Ready);
@@ -147,7 +152,9 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
         return true;
     }
 
-    /// <summary>Records a remote leader's receipt or refusal.</summary>
+    /// <summary>
+    /// Records a remote leader's response to a forwarded proposal: the index and term of its entry, or a refusal.
+    /// </summary>
     /// <returns>The proposal, if its newest attempt was refused or is already superseded. Otherwise null.</returns>
     public Pending? Receipt(in ProposalResponse response)
     {
@@ -173,8 +180,8 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
     }
 
     /// <summary>
-    /// Closes the attempts of a proposal that can never commit, and returns whether its newest attempt was among them
-    /// (<see cref="Pending.Supersede"/>).
+    /// Forgets those attempts to get a proposal into the log that can never commit, and returns whether its newest
+    /// attempt was among them (<see cref="Pending.Supersede"/>).
     /// </summary>
     /// <param name="pending">The proposal.</param>
     /// <param name="from">All entries before this index are committed here.</param>
@@ -211,14 +218,17 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
             _ => long.MaxValue,
         };
 
-    /// <summary>Stops waiting for the receipts of a proposal, and puts it into the given state.</summary>
+    /// <summary>Stops waiting for the leader to acknowledge a proposal, and puts it into the given state.</summary>
     public void Forget(Pending pending, PendingState state)
     {
         pending.ForgetTags(unreceipted);
         Set(pending, state);
     }
 
-    /// <summary>Starts another attempt of a proposal, and returns its tag. No tag is 0.</summary>
+    /// <summary>
+    /// Starts another attempt to get a proposal into the log, and returns the tag by which the leader's response names
+    /// that attempt. No tag is 0.
+    /// </summary>
     private ulong Begin(Pending pending)
     {
         ulong tag = nextTag++;

@@ -6,10 +6,15 @@ namespace Loom.Raft.Proposals;
 /// <summary>How far a proposal has got on its way into the log.</summary>
 internal enum PendingState : byte
 {
-    /// <summary>The proposal has no id yet. It waits for a free sequence, or for a session to be opened.</summary>
+    /// <summary>
+    /// The proposal has no id yet. It waits for a free sequence number in this process's session, or for a session to
+    /// be opened.
+    /// </summary>
     Waiting,
 
-    /// <summary>The proposal has its id, and goes to the leader with the forwarder's next flush.</summary>
+    /// <summary>
+    /// The proposal has its id, and is queued until the <see cref="Forwarder"/> next sends proposals to the leader.
+    /// </summary>
     Ready,
 
     /// <summary>
@@ -46,20 +51,23 @@ internal readonly record struct Attempt(ulong Tag, long Index, long Term)
 internal sealed class Pending
 {
     /// <summary>
-    /// The max number of open attempts that are tracked one by one. An older one is forgotten, and sets
-    /// <see cref="lost"/>.
+    /// The max number of attempts to get this proposal into the log that are tracked one by one while they may still
+    /// commit. An older one is forgotten, and sets <see cref="lost"/>.
     /// </summary>
     private const int MaxAttempts = 4;
 
-    /// <summary>The newest attempt. Its tag is 0 if that attempt is closed, or none was made.</summary>
+    /// <summary>
+    /// The newest attempt to get this proposal into the log. Its tag is 0 if that attempt can no longer commit, or none
+    /// was made.
+    /// </summary>
     private Attempt current;
 
-    /// <summary>The older attempts that are still open, oldest first.</summary>
+    /// <summary>The older attempts to get this proposal into the log that may still commit, oldest first.</summary>
     private List<Attempt>? earlier;
 
     /// <summary>
-    /// True if an open attempt was forgotten. It counts as open for good, so a caller may be told <c>Unknown</c>
-    /// needlessly, but never <c>NotApplied</c> wrongly.
+    /// True if an attempt to get this proposal into the log was forgotten while it could still commit. That counts as
+    /// possible for good, so a caller may be told <c>Unknown</c> needlessly, but never <c>NotApplied</c> wrongly.
     /// </summary>
     private bool lost;
 
@@ -88,7 +96,8 @@ internal sealed class Pending
     public bool IsOfClient { get; init; }
 
     /// <summary>
-    /// The encoded envelope. Every attempt carries these same bytes, unless a write of a shared entry is withdrawn.
+    /// The body of the proposal's entry: a header with its id, and the payload. Every retry carries these same bytes,
+    /// unless a write of a shared entry is withdrawn.
     /// </summary>
     public ReadOnlyMemory<byte> Body { get; set; }
 
@@ -103,15 +112,21 @@ internal sealed class Pending
     /// <summary>The time at which the backoff after a refusal ends, in ns.</summary>
     public long RetryAt { get; set; }
 
-    /// <summary>The index at which the leader has appended the newest attempt. It is 0 until that is known.</summary>
+    /// <summary>
+    /// The index at which the leader has appended this proposal in its newest attempt. It is 0 until that is known.
+    /// </summary>
     public long Index => current.Index;
 
     /// <summary>
-    /// True if no attempt can still be applied, because none is in a log that may commit it, or on its way to one.
+    /// True if this proposal can no longer be applied without a retry, because no copy of it is in a log that may
+    /// commit it, or on its way to one.
     /// </summary>
     public bool NoOpenAttempt => current.Tag == 0 && !lost && (earlier is null || earlier.Count == 0);
 
-    /// <summary>Starts an attempt. Returns the tag of an older attempt that was forgotten to make room, or 0.</summary>
+    /// <summary>
+    /// Starts another attempt to get this proposal into the log, which the leader's response names by
+    /// <paramref name="tag"/>. Returns the tag of an older attempt that was forgotten to make room, or 0.
+    /// </summary>
     public ulong Begin(ulong tag)
     {
         ulong forgotten = 0;
@@ -133,7 +148,8 @@ internal sealed class Pending
     }
 
     /// <summary>
-    /// Records the index and term at which an attempt was appended, and returns whether it is the newest attempt.
+    /// Records the index and term at which the leader has appended this proposal in the attempt with this tag, and
+    /// returns whether it is the newest attempt.
     /// </summary>
     public bool Receipt(ulong tag, long index, long term)
     {
@@ -154,14 +170,20 @@ internal sealed class Pending
         return false;
     }
 
-    /// <summary>Records the index and term at which this member's own core has appended the newest attempt.</summary>
+    /// <summary>
+    /// Records the index and term at which this member's own core has appended this proposal in its newest attempt.
+    /// </summary>
     public void ReceiptForNewest(long index, long term) => current = new Attempt(current.Tag, index, term);
 
-    /// <summary>Closes the newest attempt, which this member's own core has refused before the append.</summary>
+    /// <summary>
+    /// Records that the newest attempt to get this proposal into the log can never commit, because this member's own
+    /// core has refused it before the append.
+    /// </summary>
     public void RefuseNewest() => current = default;
 
     /// <summary>
-    /// Closes an attempt that was refused before the append, and returns whether it was the newest attempt.
+    /// Records that the leader has refused the attempt with this tag before the append, so that it can never commit.
+    /// Returns whether it was the newest attempt.
     /// </summary>
     public bool Refused(ulong tag)
     {
@@ -176,8 +198,8 @@ internal sealed class Pending
     }
 
     /// <summary>
-    /// Closes the attempts that can never be applied, now that an entry of <paramref name="term"/> is committed at
-    /// <paramref name="index"/> (rule P3).
+    /// Forgets those attempts to get this proposal into the log that can never be applied, now that an entry of
+    /// <paramref name="term"/> is committed at <paramref name="index"/> (rule P3).
     /// </summary>
     /// <remarks>
     /// <para>An attempt with a receipt is superseded in each of these cases:</para>
@@ -224,7 +246,10 @@ internal sealed class Pending
         return true;
     }
 
-    /// <summary>Removes the tag of each attempt that has no receipt from <paramref name="forget"/>.</summary>
+    /// <summary>
+    /// Removes from <paramref name="forget"/> the tag of each attempt to send this proposal that the leader has not
+    /// acknowledged.
+    /// </summary>
     public void ForgetTags(Dictionary<ulong, Pending> forget)
     {
         if (current.Tag != 0 && !current.HasReceipt)

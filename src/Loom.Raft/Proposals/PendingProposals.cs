@@ -20,17 +20,21 @@ internal sealed class PendingProposals(int capacity)
 {
     private readonly Pending?[] ring = new Pending?[capacity];
 
-    /// <summary>The lowest sequence that is not settled.</summary>
+    /// <summary>The lowest sequence number in this process's session whose write has no final outcome yet.</summary>
     public long Floor { get; private set; } = 1;
 
-    /// <summary>The sequence that the next write will get.</summary>
+    /// <summary>The sequence number that the next write will get in this process's session.</summary>
     public long Next { get; private set; } = 1;
 
-    /// <summary>Returns whether the window has <paramref name="count"/> free sequences.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="count"/> more writes may get a sequence number without exceeding the max number
+    /// that a session may have in flight.
+    /// </summary>
     public bool Fits(int count) => Next + count - Floor <= ring.Length;
 
     /// <summary>
-    /// Gives each write of a proposal the next sequence. Returns the first of them, by which the proposal is found.
+    /// Gives each write of a proposal the session's next sequence number. Returns the first of them, by which the
+    /// proposal is found.
     /// </summary>
     public long Add(Pending pending)
     {
@@ -40,11 +44,14 @@ internal sealed class PendingProposals(int capacity)
         return Next - pending.Count;
     }
 
-    /// <summary>Returns the unsettled proposal whose first sequence is this one, or null.</summary>
+    /// <summary>
+    /// Returns the proposal without a final outcome whose first write has this sequence number, or null.
+    /// </summary>
     public Pending? Find(long number) => number >= Floor && number < Next ? ring[Slot(number)] : null;
 
     /// <summary>
-    /// Removes a proposal whose outcome is final, and raises the floor to the oldest one that remains.
+    /// Removes a proposal whose outcome is final, and raises <see cref="Floor"/> to the sequence number of the oldest
+    /// one that remains. <paramref name="number"/> is the proposal's first sequence number.
     /// </summary>
     public void Settle(Pending pending, long number)
     {

@@ -19,8 +19,9 @@ internal readonly struct ProposalBody
     public byte[] Bytes { get; }
 
     /// <summary>
-    /// How often this observer had moved on to another history, as after a restore, when the write was made. A later
-    /// history refuses the write (rule H3). It is null if any history may take the write.
+    /// How often this observer had replaced its state because the cluster was restored or had lost entries, when the
+    /// write was made. If that happens again, the write is refused (rule H3). It is null if the write may be applied
+    /// all the same.
     /// </summary>
     public int? History { get; init; }
 

@@ -9,7 +9,8 @@ namespace Loom.Raft.Proposals;
 internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
 {
     /// <summary>
-    /// Completes and settles the proposal of an entry that this process has proposed and this replica has applied.
+    /// Gives the callers their result and forgets their proposal, after this replica has applied an entry that this
+    /// process had proposed.
     /// </summary>
     public void Applied(in LocalOutcome outcome)
     {
@@ -125,9 +126,9 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     }
 
     /// <summary>
-    /// Fails a proposal as <c>Unknown</c>, because the session table says that its sequence is outside the window. This
-    /// process sets the window itself, so the sequence must have been settled without its knowledge. That is never
-    /// reported as a success (rule P1).
+    /// Fails a proposal as <c>Unknown</c>, because the session table says that its sequence number is outside the range
+    /// that the session may have in flight. This process sets that range itself, so the sequence must have been settled
+    /// without its knowledge. That is never reported as a success (rule P1).
     /// </summary>
     private void FailAsUnknown(Pending pending)
     {

@@ -39,7 +39,8 @@ internal sealed class ProposalQueue(ReplicaOptions options)
     }
 
     /// <summary>
-    /// Counts a proposal's bytes against the limit until <see cref="Release"/>, without queueing the proposal.
+    /// Counts a proposal's bytes against the limit on this process's unsettled writes until <see cref="Release"/>,
+    /// without queueing the proposal.
     /// </summary>
     public void Hold(Pending pending) => bytes += pending.Payload.Length;
 
@@ -52,8 +53,8 @@ internal sealed class ProposalQueue(ReplicaOptions options)
     public void Release(Pending pending) => bytes -= pending.Payload.Length;
 
     /// <summary>
-    /// Removes and returns the next proposal whose caller still waits. Returns null if there is none, or the window has
-    /// too few free sequences for it.
+    /// Removes and returns the next proposal whose caller still waits. Returns null if there is none, or if
+    /// <paramref name="window"/> has too few free sequence numbers for its writes.
     /// </summary>
     public Pending? Take(PendingProposals window)
     {

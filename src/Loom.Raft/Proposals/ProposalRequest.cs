@@ -26,7 +26,8 @@ internal sealed class ProposalRequest(
     private ProposalBody unsealed;
 
     /// <summary>
-    /// Creates a request whose first envelope is written into <paramref name="body"/> itself, which saves a copy.
+    /// Creates a request to apply a payload that has room for the entry's header in front. The first header is written
+    /// into <paramref name="body"/> itself, which saves a copy.
     /// </summary>
     public ProposalRequest(ProposalBody body, long deadline, bool isReserved, object? caller)
         : this(body.Payload, deadline, isReserved, caller) => unsealed = body;
@@ -46,7 +47,8 @@ internal sealed class ProposalRequest(
     public ClientProposal? Client { get; init; }
 
     /// <summary>
-    /// The <see cref="ProposalBody.History"/> of the write. It is null once the request has an envelope.
+    /// How often this observer had replaced its state, as after a restore, when the write was made
+    /// (<see cref="ProposalBody.History"/>). It is null once the entry's header has been written.
     /// </summary>
     public int? History => unsealed.History;
 
@@ -60,8 +62,8 @@ internal sealed class ProposalRequest(
     public long FirstSent { get; set; }
 
     /// <summary>
-    /// True if further writes may join this request. No such write may need a stored value for its outcome, because the
-    /// applier cannot pause in the middle of an entry to wait for data.
+    /// True if further writes may join this request, and so share its log entry. No such write may need a stored value
+    /// for its outcome, because the applier cannot pause in the middle of an entry to wait for data.
     /// </summary>
     public bool MayShare { get; init; }
 
@@ -72,7 +74,8 @@ internal sealed class ProposalRequest(
     public int Count => Shared?.Count ?? 1;
 
     /// <summary>
-    /// Adds another caller's write to this request. It may be called only before the loop has taken the request.
+    /// Adds another caller's write to this request, so that both share one log entry. It may be called only before the
+    /// loop has taken the request.
     /// </summary>
     /// <returns>The position of the write in the request, from 1 on, or 0 if the write cannot join.</returns>
     public int Join(ReadOnlySpan<byte> write, bool reserved, int? history, object? writer, long began)
@@ -91,7 +94,10 @@ internal sealed class ProposalRequest(
         return Shared.TryAdd(write, writer, began) ? Shared.Count - 1 : 0;
     }
 
-    /// <summary>Builds the final payload when the loop takes the request. No write may join after that.</summary>
+    /// <summary>
+    /// Combines the writes that share this request into the final payload, when the loop takes the request. No write
+    /// may join after that.
+    /// </summary>
     internal void Close()
     {
         if (Shared is not null)
@@ -102,8 +108,8 @@ internal sealed class ProposalRequest(
     }
 
     /// <summary>
-    /// Marks one write as withdrawn, so that the next envelope leaves it out. The bytes are copied, because a message
-    /// may still hold the earlier body.
+    /// Marks the write at position <paramref name="part"/> of a shared request as withdrawn, so that the next body for
+    /// its entry leaves it out. The bytes are copied, because a message may still hold the earlier body.
     /// </summary>
     internal void Withdraw(int part)
     {
@@ -116,8 +122,8 @@ internal sealed class ProposalRequest(
     internal Pending? Pending { get; set; }
 
     /// <summary>
-    /// Returns the body of the request's entry, with an envelope for this id. A second call works on a copy, because
-    /// logs may hold the earlier body.
+    /// Returns the body of the request's entry, which is a header with this id and then the payload. A second call
+    /// works on a copy, because logs may hold the earlier body.
     /// </summary>
     internal byte[] Seal(EntryKind kind, ProposalId id, long floor)
     {
@@ -142,7 +148,9 @@ internal readonly record struct ProposalCompletion(
     ProposalResult Result
 )
 {
-    /// <summary>The position of the caller's write in a shared request, from 0 on.</summary>
+    /// <summary>
+    /// The position of the caller's write among those that share one request and one log entry, from 0 on.
+    /// </summary>
     public int Part { get; init; }
 
     public object? Caller => Request.Shared is { } shared ? shared[Part].Caller : Request.Caller;

@@ -133,7 +133,8 @@ internal sealed class Proposer
     }
 
     /// <summary>
-    /// Gives waiting proposals their ids, as far as the session has free sequences, and queues them for the leader.
+    /// Gives waiting proposals their ids, as far as the session has free sequence numbers, and queues them for the
+    /// leader.
     /// </summary>
     public void Pump()
     {
@@ -172,8 +173,9 @@ internal sealed class Proposer
     }
 
     /// <summary>
-    /// Retries a refused proposal after a backoff. If no attempt is open, the proposal ends instead when its caller has
-    /// left or the leader is overloaded. The entry that opens a session is always retried.
+    /// Retries a proposal that the leader has refused, after a backoff. If no earlier attempt can still be applied, the
+    /// proposal ends instead when its caller has left or the leader is overloaded. The entry that opens a session is
+    /// always retried.
     /// </summary>
     private void OnRefused(long now, Pending pending, ProposalRefusal refusal)
     {
@@ -197,8 +199,8 @@ internal sealed class Proposer
     }
 
     /// <summary>
-    /// Queues another attempt with the same id. If no caller waits and no earlier attempt can still be applied, it
-    /// settles the proposal instead (rule P3).
+    /// Queues a proposal to be sent to the leader again, with the same id. If no caller waits and no earlier attempt
+    /// can still be applied, it settles the proposal instead (rule P3).
     /// </summary>
     private void RetryOrSettle(Pending pending)
     {
@@ -304,7 +306,8 @@ internal sealed class Proposer
     }
 
     /// <summary>
-    /// Notes that the log is applied up to an index, and that <see cref="OnOutcome"/> has had all outcomes up to there.
+    /// Notes that the log is applied up to an index, and that the results of this process's proposals up to there were
+    /// all passed to <see cref="OnOutcome"/>.
     /// </summary>
     public void OnApplied(long index) => forwarder.AppliedIndex = index;
 

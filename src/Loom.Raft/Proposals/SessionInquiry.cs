@@ -11,7 +11,10 @@ namespace Loom.Raft.Proposals;
 /// <param name="Opening">The owner of the session that this process is opening, or null if it opens none.</param>
 internal sealed record SessionInquiry(IReadOnlyList<ProposalId> Ids, SessionOwner? Opening);
 
-/// <summary>What a snapshot's session table says about a <see cref="SessionInquiry"/>.</summary>
+/// <summary>
+/// Says which of this process's unsettled writes an installed snapshot already contains, according to its session
+/// table. It answers a <see cref="SessionInquiry"/>.
+/// </summary>
 /// <param name="Decisions">One decision for each id, in the same order. It is null if that write was not applied, and
 /// must keep waiting.</param>
 /// <param name="Opened">The id of the session that this process was opening, or 0 if the snapshot does not have

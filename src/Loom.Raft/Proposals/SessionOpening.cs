@@ -17,7 +17,9 @@ internal sealed class SessionOpening(ReplicaOptions options, ulong firstNonce)
     /// <summary>The id of the open session, or 0 if there is none.</summary>
     public long Session { get; private set; }
 
-    /// <summary>The proposal that is to open the session, or null if none is under way.</summary>
+    /// <summary>
+    /// The proposal that is to open this process's session for retry-safe writes, or null if none is under way.
+    /// </summary>
     public Pending? Pending { get; private set; }
 
     /// <summary>Returns a new proposal that opens a session, or null if one is already under way.</summary>
@@ -42,13 +44,15 @@ internal sealed class SessionOpening(ReplicaOptions options, ulong firstNonce)
         return Pending;
     }
 
-    /// <summary>The owner that the session being opened will have, or null if none is being opened.</summary>
+    /// <summary>
+    /// The values by which this process will recognize the session that it is opening, or null if it is opening none.
+    /// </summary>
     public SessionOwner? Owner =>
         Pending is null ? null : new SessionOwner(options.Id, options.Incarnation, (ulong)Pending.Id.Sequence);
 
     /// <summary>
     /// Notes that the session being opened exists under this id, as an applied entry or a snapshot has shown. Returns
-    /// the opening proposal, which can now be settled.
+    /// the proposal that was to open the session, which can now be settled.
     /// </summary>
     public Pending Found(long session)
     {
@@ -58,7 +62,9 @@ internal sealed class SessionOpening(ReplicaOptions options, ulong firstNonce)
         return ours;
     }
 
-    /// <summary>Returns whether this is the envelope of the opening entry that this process waits for.</summary>
+    /// <summary>
+    /// Returns whether this header belongs to the entry that is to open this process's session, and that it waits for.
+    /// </summary>
     public bool IsOurs(in EnvelopeHeader header) =>
         Pending is not null && header.Id == Pending.Id && (ulong)header.Floor == options.Incarnation;
 

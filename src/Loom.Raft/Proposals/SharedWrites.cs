@@ -22,8 +22,8 @@ internal sealed class SharedWrites
     public const int MaxWriteBytes = 4096;
 
     /// <summary>
-    /// The max size of the shared payload. With it, the entry fits into one frame, and its array stays off the large
-    /// object heap.
+    /// The max total bytes of the writes that share an entry. With it, the entry fits into one frame of the transport,
+    /// and its array stays off the large object heap.
     /// </summary>
     private const int MaxBytes = 32 << 10;
 
@@ -41,7 +41,9 @@ internal sealed class SharedWrites
 
     public (object? Caller, long Began) this[int part] => callers[part];
 
-    /// <summary>Adds a write, or returns false if the entry has no room for it.</summary>
+    /// <summary>
+    /// Adds a write to those that will share one log entry, or returns false if that entry has no room for it.
+    /// </summary>
     public bool TryAdd(ReadOnlySpan<byte> payload, object? caller, long began)
     {
         if (Count == MaxWrites || length + EntryParts.PrefixBytes + payload.Length > MaxBytes)

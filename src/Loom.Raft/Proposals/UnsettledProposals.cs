@@ -21,7 +21,9 @@ internal sealed class UnsettledProposals(
     ulong firstNonce
 )
 {
-    /// <summary>The max number of sequences that a session may have in flight (rule P1).</summary>
+    /// <summary>
+    /// The max number of sequence numbers, and so of writes, that a session may have in flight (rule P1).
+    /// </summary>
     private const int Window = 1024;
 
     private readonly PendingProposals numbered = new(Window);
@@ -93,9 +95,9 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// Gives the next waiting proposal its id and its envelope, and returns it. While there is no session, it returns
-    /// the proposal that opens one. It returns null if nothing waits, or the window is full, or the opening is under
-    /// way.
+    /// Gives the next waiting proposal its id and the header of its entry, and returns it. While there is no session,
+    /// it returns the proposal that opens one. It returns null if nothing waits, or the session has too many writes in
+    /// flight, or the session is still being opened.
     /// </summary>
     public Pending? Next()
     {
@@ -113,13 +115,14 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// Returns whether this process waits for the opening entry with this envelope, for its own session or for a
-    /// client's.
+    /// Returns whether this process waits for the entry with this header, which opens its own session or that of a
+    /// client.
     /// </summary>
     public bool Opens(in EnvelopeHeader header) => opening.IsOurs(header) || ofClients.ContainsKey(header.Id);
 
     /// <summary>
-    /// Takes the outcome of an applied opening entry, and starts to use its session if this process was waiting for it.
+    /// Takes the outcome of an applied entry that opens a session, and starts to use that session if this process was
+    /// waiting for it.
     /// </summary>
     public void Opened(in LocalOutcome outcome)
     {
@@ -166,7 +169,8 @@ internal sealed class UnsettledProposals(
         Complete(new ProposalCompletion(request, default, code, WriteOutcome.NotApplied, default), null);
 
     /// <summary>
-    /// Gives the callers that still wait their results. The proposal stays until it is settled (rule P1).
+    /// Gives the callers that still wait for a proposal their result or their error. The proposal is kept until its
+    /// outcome is final (rule P1).
     /// </summary>
     /// <remarks>
     /// If a shared entry was applied, <paramref name="parts"/> has the outcome of each of its writes.
@@ -227,8 +231,9 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>
-    /// Fails the callers of a proposal with an error. If no attempt is open, they are told <c>NotApplied</c>, and the
-    /// proposal is settled so that it is never sent again. Otherwise they are told <c>Unknown</c> (rule P3).
+    /// Fails the callers of a proposal with an error. If no attempt to get it into the log can still be applied, they
+    /// are told <c>NotApplied</c>, and the proposal is settled so that it is never sent again. Otherwise they are told
+    /// <c>Unknown</c> (rule P3).
     /// </summary>
     public void Conclude(Pending pending, RaftErrorCode code)
     {
@@ -299,7 +304,9 @@ internal sealed class UnsettledProposals(
         }
     }
 
-    /// <summary>Calls an action for each proposal that still waits for a sequence.</summary>
+    /// <summary>
+    /// Calls an action for each proposal that still waits for its sequence number in this process's session.
+    /// </summary>
     public void ForEachWaiting<T>(T arguments, Action<T, Pending> act) => queue.ForEach(arguments, act);
 
     private static ProposalId IdOf(ProposalId first, int part) => first with { Sequence = first.Sequence + part };

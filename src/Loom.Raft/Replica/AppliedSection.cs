@@ -34,8 +34,8 @@ internal static class AppliedSection
     }
 
     /// <summary>
-    /// Replaces the content of <paramref name="sessions"/> with the section's table, and returns the section's hash and
-    /// time.
+    /// Decodes the bytes that the applier has saved beside a checkpoint or a snapshot. It replaces the content of
+    /// <paramref name="sessions"/> with the saved table, and returns the saved rolling hash and cluster time.
     /// </summary>
     /// <exception cref="RaftException">The code is Corruption if the bytes are no such section, and CannotOpen if a
     /// newer version wrote them (decision 0030).</exception>
@@ -81,7 +81,10 @@ internal static class AppliedSection
         return (BinaryPrimitives.ReadUInt128LittleEndian(bytes[1..]), clusterTime);
     }
 
-    /// <summary>Returns the cluster time in a section, after checking that the whole section can be decoded.</summary>
+    /// <summary>
+    /// Returns the cluster time in the bytes that the applier has saved beside a checkpoint or a snapshot, after
+    /// checking that all of them can be decoded.
+    /// </summary>
     /// <exception cref="RaftException">The section is damaged, or a newer version wrote it.</exception>
     public static long ClusterTimeOf(ReadOnlySpan<byte> bytes) => Decode(bytes, new SessionTable()).ClusterTime;
 

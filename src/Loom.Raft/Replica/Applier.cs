@@ -31,8 +31,8 @@ namespace Loom.Raft.Replica;
 /// recognized after a restart, and by a member that started from a snapshot (rule P2).</item>
 /// </list>
 /// <para>In production the applier has its own thread, and the simulator calls it inline. It gets an
-/// <see cref="ApplyWork"/> from the loop and returns an <see cref="AppliedBatch"/>, and shares nothing else with the
-/// loop.</para>
+/// <see cref="ApplyWork"/> from the loop and returns an <see cref="AppliedBatch"/>. The loop never touches the state
+/// machine or the session table itself.</para>
 /// </remarks>
 internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sessions)
 {
@@ -49,14 +49,17 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
 
     private ApplyResult[] results = new ApplyResult[256];
 
-    /// <summary>For each gathered write, the position of its item in <see cref="decided"/>.</summary>
+    /// <summary>
+    /// For each write that waits for the next call of the state machine, the position of its verdict and outcome in
+    /// <see cref="decided"/>.
+    /// </summary>
     private int[] positions = new int[256];
 
     private readonly List<ReadOnlyMemory<byte>> payloads = [];
 
     /// <summary>
-    /// For each entry of the batch, the position of its first item in <see cref="decided"/>, and at the end the number
-    /// of all items. A shared entry has one item for each write.
+    /// For each entry of the batch being applied, the position of its first item in the list of verdicts and outcomes
+    /// (<see cref="decided"/>), and at the end the number of all items. A shared entry has one item for each write.
     /// </summary>
     private readonly List<int> starts = [];
     private readonly List<StateMark> marks = [];
@@ -65,8 +68,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     private volatile Lineage lineage = Lineage.Empty;
 
     /// <summary>
-    /// Identifies the history that this state belongs to. Any thread may read it, and it covers an entry before the
-    /// state machine shows that entry to a reader (rule H1).
+    /// The terms and the restores that have produced this state, which identify its history. Any thread may read it,
+    /// and it covers an entry before the state machine shows that entry to a reader (rule H1).
     /// </summary>
     public Lineage Lineage => lineage;
 
@@ -249,8 +252,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// Handles one entry as far as that is possible without the state machine's results: it opens a session, or gathers
-    /// the entry's new writes. Its items in <see cref="decided"/> start at <paramref name="position"/>.
+    /// Applies one committed entry as far as that is possible without the state machine's results: it opens a session,
+    /// or queues the entry's new writes for the state machine. The entry's verdicts and outcomes in
+    /// <see cref="decided"/> start at <paramref name="position"/>.
     /// </summary>
     private void Decide(int position, in Entry entry, bool wantsResult)
     {
@@ -326,8 +330,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// Asks the session table about one write, stores the verdict in <paramref name="decision"/>, and returns whether
-    /// the write is new.
+    /// Asks the session table whether one write was applied before, stores the verdict in <paramref name="decision"/>,
+    /// and returns whether the write is new.
     /// </summary>
     private bool MustApply(in Entry entry, in EnvelopeHeader header, ref Decided decision)
     {
@@ -351,7 +355,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         return decision.Verdict == SessionVerdict.Apply;
     }
 
-    /// <summary>Returns the header of an entry's envelope, or throws if the entry is damaged.</summary>
+    /// <summary>
+    /// Verifies the checksum of a proposed entry, and returns its header with the write's id. Throws if the entry is
+    /// damaged.
+    /// </summary>
     private static EnvelopeHeader Verified(in Entry entry)
     {
         if (!Envelope.Verify(entry.Kind, entry.Body.Span, out string problem))
@@ -365,7 +372,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// Lets the state machine apply the gathered writes, and records their outcomes in the session table.
+    /// Lets the state machine apply the new writes that were queued since its last call, and records their outcomes in
+    /// the session table.
     /// </summary>
     private void ApplyGathered()
     {
@@ -417,8 +425,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// Returns the next rolling hash: that of the previous one, the index, the write's changes, its outcome and its
-    /// verdict.
+    /// Returns the rolling hash of all applied entries after one more write. It is the hash of the previous one, the
+    /// index, the write's changes, its outcome and its verdict.
     /// </summary>
     private UInt128 NextHash(long index, in Decided decision)
     {
@@ -448,7 +456,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         return parts;
     }
 
-    /// <summary>Builds the result of a batch for the loop, and clears the scratch arrays.</summary>
+    /// <summary>
+    /// Builds the result of an applied batch of entries for the loop, with the outcomes of this process's own
+    /// proposals, and clears the scratch arrays.
+    /// </summary>
     private AppliedBatch Report(ApplyWork work)
     {
         Entry last = work.Entries[^1];
@@ -485,8 +496,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>
-    /// Works out where each entry's items start in <see cref="decided"/>, and grows the scratch arrays to fit the
-    /// batch.
+    /// Prepares the reused arrays for a batch of entries: it grows them to fit, and works out where each entry's
+    /// verdicts and outcomes start in <see cref="decided"/>.
     /// </summary>
     private void PrepareScratch(IReadOnlyList<Entry> entries)
     {

@@ -74,8 +74,8 @@ internal sealed class ApplyQueue(
     }
 
     /// <summary>
-    /// Continues after a snapshot that the applier has switched to. The batches that were out have been applied before
-    /// it, or were replaced by it.
+    /// Continues after a snapshot that the applier has switched to. The batches that the applier had been given have
+    /// been applied before that snapshot, or were replaced by it.
     /// </summary>
     public void Jump(in OpenedState installed)
     {
@@ -91,7 +91,9 @@ internal sealed class ApplyQueue(
         log.AdvanceApplied(Applied);
     }
 
-    /// <summary>Notes that the applier has finished the oldest batch that is out, or a part of that batch.</summary>
+    /// <summary>
+    /// Notes that the applier has finished the oldest batch of entries that it was given, or a part of that batch.
+    /// </summary>
     public void Done(AppliedBatch batch)
     {
         if (batch.EndsWork)

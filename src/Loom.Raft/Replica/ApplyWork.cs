@@ -41,7 +41,7 @@ internal sealed record ApplyWork(IReadOnlyList<Entry> Entries, IReadOnlyList<Loc
 /// <param name="Inquiry">The proposals to look up in the snapshot's session table (rule P3).</param>
 internal sealed record InstallWork(SnapshotManifest Manifest, IStateInstallation Installation, SessionInquiry Inquiry);
 
-/// <summary>Points to an entry of a batch that this process has proposed.</summary>
+/// <summary>Points to an entry that this process has proposed, within a batch of entries for the applier.</summary>
 /// <param name="Position">The entry's position in <see cref="ApplyWork.Entries"/>.</param>
 /// <param name="WantsResult">True if a caller still waits for the state machine's full response.</param>
 internal readonly record struct LocalEntry(int Position, bool WantsResult);

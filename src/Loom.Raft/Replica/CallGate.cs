@@ -40,7 +40,9 @@ internal sealed class CallGate(
     /// <summary>The error for a caller whose deadline has passed.</summary>
     public RaftErrorCode Expired => NoQuorum ? RaftErrorCode.NoQuorum : RaftErrorCode.DeadlineExceeded;
 
-    /// <summary>Returns the error with which a new call must be refused now, or 0 if it is accepted.</summary>
+    /// <summary>
+    /// Returns the error with which a new read or write on this replica must be refused now, or 0 if it is accepted.
+    /// </summary>
     public RaftErrorCode Refusal(long now, bool isWrite)
     {
         if (effects.Failure is not null)

@@ -34,7 +34,8 @@ internal sealed class Captures(
     }
 
     /// <summary>
-    /// Completes a request with the captured state and its manifest, or with null if that state cannot be used.
+    /// Completes a request for a snapshot with the captured state and its description (the manifest), or with null if
+    /// that state cannot be used.
     /// </summary>
     public void Done(StateCaptured captured)
     {
@@ -64,7 +65,8 @@ internal sealed class Captures(
     }
 
     /// <summary>
-    /// Completes with null the requests that the applier has not got yet, because this replica has failed.
+    /// Completes with null the requests for a snapshot that the applier has not got yet, because this replica has
+    /// failed.
     /// </summary>
     public void RefuseAll()
     {

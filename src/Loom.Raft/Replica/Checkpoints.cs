@@ -57,7 +57,9 @@ internal sealed class Checkpoints(
         }
     }
 
-    /// <summary>Notes an installed snapshot, which counts as both checkpoints.</summary>
+    /// <summary>
+    /// Notes an installed snapshot, which counts as both the newest checkpoint and the one before it.
+    /// </summary>
     public void Replace(in OpenedState installed)
     {
         Index = installed.CheckpointIndex;

@@ -33,14 +33,14 @@ internal sealed class ConsensusDriver(
     private readonly HeldMessages held = new();
 
     /// <summary>
-    /// The log write whose flush is being timed, and the time at which it was first seen. The sequence is 0 if none is
-    /// being timed.
+    /// The sequence number of the log write whose flush is being timed, and the time at which it was first seen. The
+    /// sequence is 0 if none is being timed.
     /// </summary>
     private (long Sequence, long At) timed;
 
     /// <summary>
-    /// The core's term, and a log write that contains that term or comes after the one that does. Once that write is
-    /// flushed, the term is on disk.
+    /// The core's term, and the sequence number of a log write that contains that term or comes after the one that
+    /// does. Once that write is flushed, the term is on disk.
     /// </summary>
     private (long Term, long Sequence) saved;
 

@@ -35,7 +35,10 @@ internal sealed class Divergence(MemberId self)
     /// </summary>
     private const int MaxIndexes = 64;
 
-    /// <summary>The open rounds, ascending by index. Each holds at most one report of each member.</summary>
+    /// <summary>
+    /// The undecided comparisons of the members' state hashes, one for each log index, ascending. Each holds at most
+    /// one report of each member.
+    /// </summary>
     private readonly List<Round> rounds = [];
 
     /// <summary>
@@ -50,8 +53,8 @@ internal sealed class Divergence(MemberId self)
     public long AgreedAt { get; private set; }
 
     /// <summary>
-    /// The time at which <see cref="Validate"/> must be called for a round that still lacks reports, or long.MaxValue
-    /// if no hashes differ.
+    /// The time at which <see cref="Validate"/> must be called for a comparison of hashes that still lacks some
+    /// members' reports, or long.MaxValue if no hashes differ.
     /// </summary>
     public long Deadline => rounds.Count == 0 ? long.MaxValue : rounds.Min(r => r.Deadline);
 
@@ -80,7 +83,8 @@ internal sealed class Divergence(MemberId self)
     }
 
     /// <summary>
-    /// Returns the verdict of all open rounds on this replica, and forgets the rounds that are decided.
+    /// Returns whether this replica's state is wrong, according to all undecided comparisons of the members' hashes,
+    /// and forgets the comparisons that are decided.
     /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="members">All members whose hashes count, which are the voters and the standbys.</param>

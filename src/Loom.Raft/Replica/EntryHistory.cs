@@ -26,8 +26,8 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
     private volatile (MemberId Id, long Term, long Found)[] leaders = [];
 
     /// <summary>
-    /// Records how far the log's positions have moved in this step. It allocates only when the leader or the members
-    /// change.
+    /// Records up to which indexes the log has been appended, flushed, acknowledged and committed at this time. It
+    /// allocates only when the leader or the members change.
     /// </summary>
     public void Tick(long now)
     {

@@ -23,8 +23,8 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
     public long NextDeadline { get; private set; } = Never;
 
     /// <summary>
-    /// Notes a message as a sign of life, and learns from it if it is a beat. Call it after the core has handled the
-    /// message.
+    /// Notes a message as a sign of life. If it is a periodic heartbeat or the response to one, the detector also
+    /// learns from it how regular the link is. Call it after the core has handled the message.
     /// </summary>
     public void Received(long now, Message message)
     {
@@ -56,7 +56,10 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
         FindNextDeadline();
     }
 
-    /// <summary>Restarts a peer's timeout. It does nothing for a peer that has sent no beat in this term.</summary>
+    /// <summary>
+    /// Restarts the timeout after which a silent peer is suspected. It does nothing for a peer that has sent no
+    /// periodic heartbeat, or response to one, in this term.
+    /// </summary>
     public void Heard(long now, MemberId peer)
     {
         if (Find(peer) is { } link && link.Term == core.Term)
@@ -122,7 +125,7 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
 
     /// <summary>
     /// Returns the silence after which a peer is suspected, in ns. It is very short for a disconnected peer, because
-    /// the last messages of a dead process may arrive after the end of its connection, and clear it wrongly.
+    /// the last messages of a dead process may arrive after the end of its connection, and wrongly end the suspicion.
     /// </summary>
     private long TimeoutOf(Link link) =>
         link.IsDisconnected ? options.HeartbeatInterval / 4 : Math.Min(link.Silence.Timeout, options.ElectionTimeout);
@@ -164,14 +167,19 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
 
         public SilenceDetector Silence { get; } = silence;
 
-        /// <summary>The term of the last beat on this link.</summary>
+        /// <summary>
+        /// The term of the last periodic heartbeat, or of the last response to one, that came from this peer.
+        /// </summary>
         public long Term { get; set; } = -1;
 
         public long BeatAt { get; set; }
 
         public long DueAt { get; set; } = Never;
 
-        /// <summary>True if the last quarter of the timeout has started.</summary>
+        /// <summary>
+        /// True if this peer has been silent for three quarters of its timeout, so that the last quarter before a
+        /// suspicion has started.
+        /// </summary>
         public bool IsOverdue { get; set; }
 
         public bool IsDisconnected { get; set; }

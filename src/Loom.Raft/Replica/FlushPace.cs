@@ -12,7 +12,9 @@ namespace Loom.Raft.Replica;
 /// </remarks>
 internal sealed class FlushPace
 {
-    /// <summary>The time for which samples are kept, and for which the disk must have been slow, in ns.</summary>
+    /// <summary>
+    /// The time for which the timings of sampled entries are kept, and for which the disk must have been slow, in ns.
+    /// </summary>
     private const long Window = 5_000_000_000;
 
     /// <summary>
@@ -25,8 +27,8 @@ internal sealed class FlushPace
     private const int MinSamples = 20;
 
     /// <summary>
-    /// The max number of samples: those of one window, and as many again that wait for their flush. While the list is
-    /// full, no sample is taken.
+    /// The max number of entries whose flush and commit are timed: those of one <c>Window</c>, and as many again that
+    /// wait for their flush. While the list is full, no further entry is timed.
     /// </summary>
     private const int MaxSamples = 200;
 
@@ -36,10 +38,12 @@ internal sealed class FlushPace
     private long sampledIndex;
     private long slowSince = long.MaxValue;
 
-    /// <summary>The position of the first sample that is not committed yet.</summary>
+    /// <summary>The position in the list of timed entries of the first one that is not committed yet.</summary>
     private int committed;
 
-    /// <summary>The position of the first sample that is not flushed here yet.</summary>
+    /// <summary>
+    /// The position in the list of timed entries of the first one that is not flushed on this member yet.
+    /// </summary>
     private int flushed;
 
     /// <summary>Forgets all samples, because this member does not lead.</summary>
@@ -53,8 +57,8 @@ internal sealed class FlushPace
     }
 
     /// <summary>
-    /// Updates the samples, and returns whether the median flush here has taken more than four times as long as the
-    /// median commit for the last five seconds.
+    /// Updates the timings of some recent entries, and returns whether the median flush here has taken more than four
+    /// times as long as the median commit for the last five seconds.
     /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="last">The index of the last entry in this log.</param>
@@ -79,8 +83,8 @@ internal sealed class FlushPace
     }
 
     /// <summary>
-    /// Records the times of the samples that are now committed or flushed, and drops old samples. Returns whether any
-    /// was newly flushed.
+    /// Records how long the sampled entries have taken that are now committed or flushed, and drops old samples.
+    /// Returns whether any was newly flushed.
     /// </summary>
     private bool Finish(long now, long commit, long durable)
     {
@@ -121,7 +125,8 @@ internal sealed class FlushPace
     }
 
     /// <summary>
-    /// Returns the median of one of the times in the complete samples, or 0 while there are too few of them.
+    /// Returns the median of the duration that <paramref name="time"/> selects, over the sampled entries that are both
+    /// committed and flushed, or 0 while there are too few of them.
     /// </summary>
     private long Median(Func<Sample, long> time)
     {

@@ -30,7 +30,8 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     public bool AreNone => open.Count == 0;
 
     /// <summary>
-    /// Takes a new request or a retry. If the request is already decided, it sends the same response again.
+    /// Takes a change of the members that another member has forwarded, whether it is new or a retry. If the change is
+    /// already decided, it sends the same response again.
     /// </summary>
     public void Take(long now, ForwardChange message)
     {

@@ -19,8 +19,8 @@ internal sealed class HeldMessages
     public void Hold(long sequence, Message message) => held.Enqueue((sequence, message));
 
     /// <summary>
-    /// Moves the messages whose write is now flushed to <paramref name="into"/>, and drops those of them that are older
-    /// than <paramref name="term"/>.
+    /// Moves the held messages whose log write is now flushed to <paramref name="into"/>, but drops those of them that
+    /// are of a term before <paramref name="term"/>.
     /// </summary>
     public void Release(long durableSequence, long term, List<Message> into)
     {

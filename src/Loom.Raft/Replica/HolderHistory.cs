@@ -12,14 +12,14 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
     private volatile PositionHistory? quorum;
 
     /// <summary>
-    /// The members that have held a lease. The array is replaced and never changed, so that readers need no lock.
+    /// The members that have held a read lease. The array is replaced and never changed, so that readers need no lock.
     /// </summary>
     private volatile Holder[] holders = [];
     private bool hadLeases;
 
     /// <summary>
-    /// Records how far the quorum and each holder let the leader commit now. It allocates only for a member's first
-    /// lease.
+    /// Records how far the quorum and each holder of a read lease let the leader commit now. It allocates only for a
+    /// member's first lease.
     /// </summary>
     public void Tick(long now)
     {
@@ -52,8 +52,8 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
     }
 
     /// <summary>
-    /// Returns the holder that was the last to let an entry commit, and the time in ns since which the commit had
-    /// waited only for holders. Returns null if the commit waited for no holder.
+    /// Returns the holder of a read lease that was the last to let an entry commit, and the time in ns since which the
+    /// commit had waited only for holders. Returns null if the commit waited for no holder.
     /// </summary>
     public (MemberId Holder, long Since)? Awaited(long index, long term, long committed) =>
         quorum?.Reached(index, term) is { } since
@@ -80,13 +80,15 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
     {
         public MemberId Id => id;
 
-        /// <summary>Records when this holder let the leader commit up to each index.</summary>
+        /// <summary>Records when this holder of a read lease let the leader commit up to each index.</summary>
         public PositionHistory Passed { get; } = new(0, 0);
 
-        /// <summary>The member's lease during a call of <see cref="Tick"/>. It is null between two calls.</summary>
+        /// <summary>
+        /// The member's read lease during a call of <see cref="Tick"/>. It is null between two calls.
+        /// </summary>
         public GrantedLease? Lease { get; set; }
 
-        /// <summary>True if the member had a lease at the previous tick.</summary>
+        /// <summary>True if the member had a read lease at the previous call of <see cref="Tick"/>.</summary>
         public bool HadLease { get; set; }
     }
 }

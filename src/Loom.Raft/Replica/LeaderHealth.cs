@@ -52,8 +52,8 @@ internal sealed class LeaderHealth(
     }
 
     /// <summary>
-    /// Returns whether to start a transfer now. A transfer may fail, so it returns true again after two election
-    /// timeouts.
+    /// Returns whether to start a transfer of leadership now, because this leader's disk, applier or state is in
+    /// trouble. A transfer may fail, so it returns true again after two election timeouts.
     /// </summary>
     private bool MustHandOver(long now)
     {

@@ -24,16 +24,22 @@ internal sealed class LeaderIntake(
     private readonly List<MemberId> senders = [];
 
     /// <summary>
-    /// For each forwarded item of the batch, the message that brought it and its position in that message.
+    /// For each forwarded proposal among those that go to the core together, the message that brought it and its
+    /// position in that message.
     /// </summary>
     private readonly List<(int Message, int Position)> origins = [];
 
-    /// <summary>This member's own proposals for the next batch. The forwarder adds them.</summary>
+    /// <summary>
+    /// This member's own proposals that go to the core with this step's batch. The forwarder adds them.
+    /// </summary>
     public List<Pending> Local { get; } = [];
 
     public void Add(ForwardProposals message) => forwarded.Add(message);
 
-    /// <summary>Passes the gathered proposals to the core, and sends the receipts. Call it once in a step.</summary>
+    /// <summary>
+    /// Passes the proposals that have arrived in this step to the core, and tells each sender the index of its entry,
+    /// or the refusal. Call it once in a step.
+    /// </summary>
     public void Propose(long now)
     {
         if (forwarded.Count == 0 && Local.Count == 0)
@@ -53,8 +59,8 @@ internal sealed class LeaderIntake(
     }
 
     /// <summary>
-    /// Returns the event with all intact proposals, or null if there is none. Each item's tag is its position in the
-    /// event.
+    /// Returns the event that passes all of this step's proposals with a valid checksum to the core, or null if there
+    /// is none. Each item's tag is its position in the event.
     /// </summary>
     /// <param name="receipts">The receipts for each forwarded message. Each starts as the refusal <c>Invalid</c>, which
     /// stays if the body is damaged.</param>
@@ -91,8 +97,8 @@ internal sealed class LeaderIntake(
     }
 
     /// <summary>
-    /// Stores the core's response in the receipts of a forwarded proposal, or passes it to the proposer for a local
-    /// one.
+    /// Stores the core's response to a forwarded proposal in the receipts for its sender. For a proposal of this
+    /// member, it passes the response to the proposer.
     /// </summary>
     private void Respond(long now, in ProposalResponse response, ProposalResponse[][] receipts)
     {
@@ -108,7 +114,10 @@ internal sealed class LeaderIntake(
         }
     }
 
-    /// <summary>Sends the receipts, and clears the batch.</summary>
+    /// <summary>
+    /// Sends each member the leader's responses to the proposals that it has forwarded, and forgets this step's
+    /// proposals.
+    /// </summary>
     private void Finish(ProposalResponse[][] receipts)
     {
         for (int m = 0; m < receipts.Length; m++)

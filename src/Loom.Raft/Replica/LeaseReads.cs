@@ -37,7 +37,8 @@ internal sealed class LeaseReads(
     private long pendingBytes;
 
     /// <summary>
-    /// The index up to which entries were too large to keep. Readers wait for them, whatever they write.
+    /// The index up to which unapplied entries were too large to keep for readers to look through. Reads under the
+    /// lease wait for all those entries, whatever they write.
     /// </summary>
     private long skipped;
     private PendingEntry? newest;
@@ -52,7 +53,7 @@ internal sealed class LeaseReads(
     public ReadLease? Published => published;
 
     /// <summary>
-    /// Returns the lease for a read, on any thread. The reader must compare its clock with
+    /// Returns this member's read lease for a linearizable read, on any thread. The reader must compare its clock with
     /// <see cref="ReadLease.Until"/> after the read has started.
     /// </summary>
     /// <param name="scope">The scope that the read is known to lie in. An empty text stands for a read of the whole
@@ -78,8 +79,8 @@ internal sealed class LeaseReads(
     }
 
     /// <summary>
-    /// Tells the core whether a lease is wanted, and publishes or withdraws the current one. Call it at the end of each
-    /// step.
+    /// Tells the core whether a read lease is wanted, and makes the current one available to readers or takes it back.
+    /// Call it at the end of each step.
     /// </summary>
     public void Advance(long now)
     {
@@ -121,8 +122,8 @@ internal sealed class LeaseReads(
     }
 
     /// <summary>
-    /// Adopts the scope of a new configuration, and forgets the readers of the former scope. They say nothing about
-    /// whether a lease for the new scope is worth its cost.
+    /// Adopts the scope of read leases (the part of the state that they cover) from a new configuration, and forgets
+    /// the readers of the former scope. They say nothing about whether a lease for the new scope is worth its cost.
     /// </summary>
     private void FollowScope()
     {
@@ -166,8 +167,8 @@ internal sealed class LeaseReads(
     }
 
     /// <summary>
-    /// Makes the pending writes those of the entries after <paramref name="behind"/>, up to <paramref name="last"/>.
-    /// Within a term, both indexes only grow.
+    /// Updates the list of unapplied writes that readers look through, so that it holds those of the entries after
+    /// <paramref name="behind"/>, up to <paramref name="last"/>. Within a term, both indexes only grow.
     /// </summary>
     private void KeepPending(long behind, long last)
     {
@@ -203,8 +204,8 @@ internal sealed class LeaseReads(
     }
 
     /// <summary>
-    /// Adds an entry to the pending writes, with one item for each write of a shared entry. A withdrawn write counts as
-    /// a write to every key.
+    /// Adds an entry to the unapplied writes that readers look through, with one item for each write of a shared entry.
+    /// A write that its caller has withdrawn counts as a write to every key.
     /// </summary>
     private void AddPending(in Entry entry)
     {

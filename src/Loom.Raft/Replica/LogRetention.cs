@@ -22,7 +22,10 @@ internal sealed class LogRetention(ReplicaOptions options)
     /// <summary>The silence after which no entries are kept for a member any more, in ns.</summary>
     private long Timeout => 10 * options.ElectionTimeout;
 
-    /// <summary>Returns the index up to which entries may be dropped. That is the log's base if none may.</summary>
+    /// <summary>
+    /// Returns the index up to which entries may be cut off the start of the log. That is the log's base index if none
+    /// may.
+    /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="previous">The index of the checkpoint before the newest.</param>
     /// <param name="applied">The index up to which this replica has applied the log.</param>
@@ -69,8 +72,9 @@ internal sealed class LogRetention(ReplicaOptions options)
     }
 
     /// <summary>
-    /// Lowers <paramref name="limit"/> to <paramref name="from"/>, unless the log no longer reaches back that far or
-    /// would then keep too many bytes.
+    /// Returns the index up to which the log may be cut: <paramref name="limit"/>, lowered to <paramref name="from"/>
+    /// for a member that needs the later entries. It is not lowered if the log no longer reaches back that far, or
+    /// would then keep more than <paramref name="maxBytes"/>.
     /// </summary>
     private static long Keep(long limit, long from, IReplicaLog log, long maxBytes) =>
         from < limit && from >= log.BaseIndex && log.BytesAbove(from) <= maxBytes ? from : limit;

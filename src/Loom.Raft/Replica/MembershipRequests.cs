@@ -105,7 +105,8 @@ internal sealed class MembershipRequests(
     }
 
     /// <summary>
-    /// Decides or forwards the open requests, and completes those that have ended. Call it after every step.
+    /// Decides or forwards the open requests to change the members, and completes those that have ended. Call it after
+    /// every step.
     /// </summary>
     public void Advance(long now)
     {
@@ -148,7 +149,8 @@ internal sealed class MembershipRequests(
     }
 
     /// <summary>
-    /// Takes a change one step further on the leader, and proposes the new configuration when all its conditions hold.
+    /// Takes a change of the members one step further on the leader, and proposes the new configuration when all its
+    /// conditions hold.
     /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="change">The change to make.</param>
@@ -258,8 +260,8 @@ internal sealed class MembershipRequests(
     }
 
     /// <summary>
-    /// Forwards a request to a new leader, or again after an election timeout without a response. It always returns
-    /// null, because the outcome comes later as a message.
+    /// Forwards a request to change the members to a new leader, or again after an election timeout without a response.
+    /// It always returns null, because the outcome comes later as a message.
     /// </summary>
     private MembershipOutcome? Ask(long now, Pending pending)
     {

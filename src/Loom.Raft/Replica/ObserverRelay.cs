@@ -13,7 +13,10 @@ namespace Loom.Raft.Replica;
 internal sealed record RelayRequested(IReadOnlyList<ProposalItem> Items, Action<ProposalResponse> Respond, Action Taken)
     : CallerEvent
 {
-    /// <summary>Refuses all the writes. Call it only if none of them has left this member.</summary>
+    /// <summary>
+    /// Refuses all the writes that the observer has sent in this request. Call it only if none of them has left this
+    /// member.
+    /// </summary>
     public void Refuse(ProposalRefusal refusal)
     {
         foreach (ProposalItem item in Items)
@@ -38,8 +41,8 @@ internal sealed class ObserverRelay(
     private readonly Dictionary<ulong, (RelayRequested Request, int Position)> unreceipted = [];
 
     /// <summary>
-    /// The tag of the newest relayed write. It starts at a random number, so that these tags do not collide with the
-    /// forwarder's.
+    /// The tag by which the leader's response will name the newest write that was relayed for an observer. It starts at
+    /// a random number, so that these tags do not collide with the forwarder's.
     /// </summary>
     private ulong lastTag = new SeededRandom(options.Seed ^ ~options.Incarnation).Next();
     private long bytesInFlight;
@@ -111,8 +114,8 @@ internal sealed class ObserverRelay(
     }
 
     /// <summary>
-    /// Passes on the receipts that this member, as the leader, has addressed to itself, and removes them from the
-    /// outbox. Call it after <see cref="LeaderIntake.Propose"/>.
+    /// Passes on to the observers the responses to their relayed writes that this member, as the leader, has addressed
+    /// to itself, and removes them from the outbox. Call it after <see cref="LeaderIntake.Propose"/>.
     /// </summary>
     public void TakeLocalReceipts(long now)
     {
@@ -134,7 +137,8 @@ internal sealed class ObserverRelay(
     }
 
     /// <summary>
-    /// Returns a write under a new tag of this member, and remembers which observer waits for its receipt.
+    /// Returns the observer's write at this position of its request, with a new tag of this member for relaying it to
+    /// the leader, and remembers which observer waits for its receipt.
     /// </summary>
     private ProposalItem Follow(RelayRequested request, int position)
     {

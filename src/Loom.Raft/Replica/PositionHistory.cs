@@ -12,7 +12,8 @@ namespace Loom.Raft.Replica;
 internal sealed class PositionHistory
 {
     /// <summary>
-    /// The number of moves that are kept. That is more than a second on the fastest disks, and reports ask much sooner.
+    /// The number of advances of the tracked log position whose times are kept. That is more than a second on the
+    /// fastest disks, and reports ask much sooner.
     /// </summary>
     public const int Capacity = 8192;
 
@@ -20,10 +21,16 @@ internal sealed class PositionHistory
     private Mark newest;
     private long count;
 
-    /// <summary>Starts with the position at this entry. The times of the entries up to there are not known.</summary>
+    /// <summary>
+    /// Starts to track a log position, such as the flushed end, which is now at this entry. The times of the entries up
+    /// to there are not known.
+    /// </summary>
     public PositionHistory(long index, long term) => Add(index, term, 0);
 
-    /// <summary>Records that the position is at this index now. An index outside the log is ignored.</summary>
+    /// <summary>
+    /// Records that the tracked log position, such as the flushed end, is at this index now. An index outside the log
+    /// is ignored.
+    /// </summary>
     public void Note(IRaftLog log, long index, long now)
     {
         if (index < log.BaseIndex || index > log.LastIndex)
@@ -45,8 +52,8 @@ internal sealed class PositionHistory
     }
 
     /// <summary>
-    /// Returns the time at which the position reached an entry, or null if it has not yet, or that time is no longer
-    /// kept.
+    /// Returns the time at which the tracked log position, such as the flushed end, reached an entry, or null if it has
+    /// not yet, or that time is no longer kept.
     /// </summary>
     public long? Reached(long index, long term)
     {
@@ -73,8 +80,8 @@ internal sealed class PositionHistory
     }
 
     /// <summary>
-    /// Adds a mark at the last entry of each earlier term that one move has passed, because a mark covers only its own
-    /// term.
+    /// Records the time for the last entry of each earlier term that the tracked position has passed in one advance,
+    /// because a recorded time covers only its own term.
     /// </summary>
     private void NoteTermsBetween(IRaftLog log, long index, long term, long now)
     {

@@ -24,7 +24,9 @@ internal sealed class ProgressTimer(long minLimit, long maxLimit)
 
     private long Limit => Math.Clamp(2 * Math.Min(lastWait, waitBefore), minLimit, maxLimit);
 
-    /// <summary>Updates the measurement. Call it after each step of the replica.</summary>
+    /// <summary>
+    /// Updates for how long work has waited without any of it completing. Call it after each step of the replica.
+    /// </summary>
     /// <param name="now">The monotonic clock, in ns.</param>
     /// <param name="hasWork">Whether any work waits now.</param>
     /// <param name="completedSoFar">A number that changes whenever some of the work completes.</param>
@@ -58,7 +60,8 @@ internal sealed class ProgressTimer(long minLimit, long maxLimit)
     }
 
     /// <summary>
-    /// Returns the present wait, or null if nothing waits and nothing has waited too long just before.
+    /// Returns since when work has waited without progress and when that is overdue, with this cause. Returns null if
+    /// nothing waits and nothing has waited too long just before.
     /// </summary>
     public WriteStall? Stall(StallCause cause) =>
         since != Never && (isWaiting || lastSeenWaiting - since >= Limit) ? new(cause, since, since + Limit) : null;

@@ -34,41 +34,47 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>The reads that have their read index and wait for the applier, grouped by that index.</summary>
     private readonly Queue<(long Index, List<ReadRequest> Requests)> applying = new();
 
-    /// <summary>The reads that wait for the next round to be sent.</summary>
+    /// <summary>
+    /// The reads that wait for the next request for a read index to be sent. Such a request is called a round, and
+    /// serves all of them together.
+    /// </summary>
     private readonly List<ReadRequest> gathering = [];
 
     /// <summary>The reads that got their index from a read lease, and wait for the applier.</summary>
     private readonly List<ReadRequest> leased = [];
 
     /// <summary>
-    /// The reads whose round was sent and that wait for a read index, in the order of their first rounds.
+    /// The reads for which a read index was requested and has not come yet, in the order of their first requests.
     /// </summary>
     private List<ReadRequest> asked = [];
 
-    /// <summary>An empty list that is kept for reuse, so that a round need not grow a new one.</summary>
+    /// <summary>
+    /// An empty list that is kept for reuse, so that the reads of a request for a read index need not grow a new one.
+    /// </summary>
     private List<ReadRequest> spare = [];
 
-    /// <summary>The id of the newest round that was sent.</summary>
+    /// <summary>The id of the newest request for a read index that was sent.</summary>
     private ulong newestRound;
 
-    /// <summary>True while the response to the newest round is awaited.</summary>
+    /// <summary>True while the response to the newest request for a read index is awaited.</summary>
     private bool outstanding;
 
     /// <summary>
-    /// The earliest time for the next round. It lies in the future during the backoff after a refusal.
+    /// The earliest time for the next request for a read index. It lies in the future during the backoff after a
+    /// refusal.
     /// </summary>
     private long askAt;
 
-    /// <summary>The time at which the newest round was sent.</summary>
+    /// <summary>The time at which the newest request for a read index was sent.</summary>
     private long askedAt;
 
     /// <summary>The number of reads that are not completed yet.</summary>
     private int waiting;
 
-    /// <summary>The backoff after a refused round, in ns.</summary>
+    /// <summary>The backoff after a refused request for a read index, in ns.</summary>
     private long RetryAfter => options.HeartbeatInterval / 2;
 
-    /// <summary>How long a round may go without a response before it is retried, in ns.</summary>
+    /// <summary>How long a request for a read index may go without a response before it is retried, in ns.</summary>
     private long ResendAfter => options.ElectionTimeout / 2;
 
     private bool NeedsRound => gathering.Count > 0 || asked.Count > 0;
@@ -81,7 +87,10 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// </summary>
     public bool IsAsking => outstanding;
 
-    /// <summary>Lets a read wait, or refuses it at once. Either way, it will get one completion.</summary>
+    /// <summary>
+    /// Lets a linearizable read wait until this replica is up to date enough for it, or refuses it at once. Either way,
+    /// it will get one completion.
+    /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="request">The read.</param>
     /// <param name="gate">The reason why this replica takes no reads now, or 0 if it takes them.</param>
@@ -124,7 +133,9 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>Fails a read whose caller has stopped waiting.</summary>
     public void Abandon(ReadRequest request) => Complete(request, RaftErrorCode.DeadlineExceeded, 0);
 
-    /// <summary>Starts a round for all reads that lack a read index, if one is needed and may be sent now.</summary>
+    /// <summary>
+    /// Starts one request for a read index (a round) for all reads that lack one, if it is needed and may be sent now.
+    /// </summary>
     /// <returns>The id under which the caller must ask the core for a read index, or 0 if there is nothing to
     /// ask.</returns>
     public ulong NextRound(long now)
@@ -149,8 +160,9 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     }
 
     /// <summary>
-    /// Takes the core's response to a round. The reads that arrived before that round was sent get its index, and
-    /// complete once <paramref name="applied"/> reaches it. After a refusal, the round is retried with a backoff.
+    /// Takes the core's response to a request for a read index. The reads that arrived before that request was sent get
+    /// its index, and complete once <paramref name="applied"/> reaches it. After a refusal, the request is retried with
+    /// a backoff.
     /// </summary>
     public void OnResponse(long now, in ReadResponse response, long applied)
     {
@@ -189,7 +201,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     }
 
     /// <summary>
-    /// Returns how many reads at the front of <see cref="asked"/> were first sent in this round or in an earlier one.
+    /// Returns how many reads at the front of <see cref="asked"/> the response to the request for a read index with the
+    /// id <paramref name="round"/> serves, because that request or an earlier one was their first.
     /// </summary>
     private int ServedBy(ulong round)
     {
@@ -247,8 +260,9 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     }
 
     /// <summary>
-    /// Puts the reads that have no read index yet into a new round, to be sent to the new leader at once. The reads of
-    /// a lease join them, because the new leader's log may never reach the index that the lease has named.
+    /// Puts the reads that have no read index yet into a new request for one, to be sent to the new leader at once. The
+    /// reads that got their index from a read lease join them, because the new leader's log may never reach the index
+    /// that the lease has named.
     /// </summary>
     public void OnLeaderChanged(long now)
     {
@@ -263,7 +277,10 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
     }
 
-    /// <summary>Stops waiting for the newest round, and allows the next one from this time on.</summary>
+    /// <summary>
+    /// Stops waiting for the response to the newest request for a read index, and allows the next request from this
+    /// time on.
+    /// </summary>
     private void AskAgain(long at)
     {
         outstanding = false;
@@ -272,8 +289,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     }
 
     /// <summary>
-    /// Fails the reads whose deadline has passed with the error <paramref name="expired"/>, and retries a round whose
-    /// response is overdue.
+    /// Fails the reads whose deadline has passed with the error <paramref name="expired"/>, and retries a request for a
+    /// read index whose response is overdue.
     /// </summary>
     public void Sweep(long now, RaftErrorCode expired)
     {

@@ -18,8 +18,8 @@ internal sealed class ReadRequest(long deadline, object? caller = null)
     public (long Term, long Index) Leased { get; init; }
 
     /// <summary>
-    /// The id of the first round that was sent after this read arrived. The response to that round or to any later one
-    /// serves the read.
+    /// The id of the first request for a read index that was sent after this read arrived. The response to that request
+    /// or to any later one serves the read.
     /// </summary>
     internal ulong Round { get; set; }
 

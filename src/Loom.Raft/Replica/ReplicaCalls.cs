@@ -25,7 +25,10 @@ internal sealed class ReplicaCalls(
     /// <summary>The leader and term that the waiting reads were last told of.</summary>
     private (MemberId Leader, long Term) lastLeader;
 
-    /// <summary>The leader or likely winner of an election, and the term, that the proposer was last told of.</summary>
+    /// <summary>
+    /// The member that the waiting writes were last told to go to, which is the leader or the likely winner of an
+    /// election, and the term at that time.
+    /// </summary>
     private (MemberId Leader, long Term) lastExpected;
 
     /// <summary>The time at which <see cref="Advance"/> must be called at the latest, in ns.</summary>
@@ -117,7 +120,8 @@ internal sealed class ReplicaCalls(
     }
 
     /// <summary>
-    /// Sends all writes and reads of this step on together, and handles the deadlines that have passed.
+    /// Sends the writes and the request for a read index that this step has collected to the leader together, and
+    /// handles the deadlines that have passed.
     /// </summary>
     public void Advance(long now)
     {

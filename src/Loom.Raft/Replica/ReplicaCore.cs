@@ -20,7 +20,8 @@ namespace Loom.Raft.Replica;
 /// <item>The leader appends it and sends it to the others. On each member, <see cref="ReplicaEffects.LogWork"/> tells
 /// the driver to take a batch from the log on this thread, and to write and flush it on another. A
 /// <see cref="LogBatchCompleted"/> event reports the flush, and only then does the member acknowledge the entry.</item>
-/// <item>The leader commits the entry once a quorum has flushed it, and tells the others.</item>
+/// <item>The leader commits the entry once a quorum has flushed it (<c>Leader.AdvanceCommit</c> has the exact rule),
+/// and tells the others.</item>
 /// <item>When the entry is committed and also flushed here, <see cref="ReplicaEffects.Apply"/> hands it to the
 /// <see cref="Applier"/>.</item>
 /// <item>A <see cref="BatchApplied"/> event brings the outcome, and <see cref="ReplicaEffects.Proposals"/> completes
@@ -213,7 +214,7 @@ internal sealed class ReplicaCore
     {
         switch (one)
         {
-            // A failed or closed replica still responds to its callers, and does nothing else.
+            // A replica that has failed still responds to its callers, and does nothing else.
             case CallerEvent e:
                 calls.Take(now, e);
                 break;
@@ -321,7 +322,10 @@ internal sealed class ReplicaCore
         }
     }
 
-    /// <summary>Lets each part act once on all events of this step, and works out when the next step is due.</summary>
+    /// <summary>
+    /// Lets each part of the replica, such as the timers, the calls and the applier's queue, act once on all events of
+    /// this step, and works out when the next step is due.
+    /// </summary>
     private void Advance(long now)
     {
         detector.Check(now);

@@ -157,8 +157,8 @@ internal sealed record ProposalAbandoned : CallerEvent
     public ProposalRequest? Request => request;
 
     /// <summary>
-    /// The position of the caller's write in the request. Read it after <see cref="Request"/>, whose volatile write
-    /// publishes it.
+    /// The position of the caller's write among those that share the request. Read it after <see cref="Request"/>,
+    /// whose volatile write publishes it.
     /// </summary>
     public int Part { get; private set; }
 

@@ -13,7 +13,9 @@ internal sealed class StallDetector(long limit)
     /// <summary>The time at which the present wait becomes a stall, or long.MaxValue while no work waits.</summary>
     public long Deadline => since == long.MaxValue ? long.MaxValue : since + limit;
 
-    /// <summary>Restarts the timer if there was progress, and stops it if all work is done.</summary>
+    /// <summary>
+    /// Restarts the timer that detects a stall if there was progress, and stops it if all work is done.
+    /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="wanted">The position that the work must reach, such as an index.</param>
     /// <param name="done">The position that it has reached.</param>

@@ -38,7 +38,8 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
     public long NextTick => divergence.Deadline;
 
     /// <summary>
-    /// Records the hashes that this replica's applier has reached, and sends them to all other members.
+    /// Records the rolling hashes that this replica's state had at some applied indexes, and sends them to all other
+    /// members.
     /// </summary>
     public void Applied(long now, long term, Configuration configuration, IReadOnlyList<StateMark> marks)
     {

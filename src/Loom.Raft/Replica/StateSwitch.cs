@@ -28,11 +28,14 @@ internal sealed class StateSwitch(
     /// <summary>The snapshot that the log has recorded and the applier has not switched to yet, or null.</summary>
     private SnapshotCollected? placed;
 
-    /// <summary>The log write that contains the record of that snapshot.</summary>
+    /// <summary>
+    /// The sequence number of the log write that contains the record of the snapshot that is being installed.
+    /// </summary>
     private long sequence;
 
     /// <summary>
-    /// The inquiry that the applier got with the snapshot, or null while the applier does not have the snapshot.
+    /// The proposals that the applier was asked to look up in the session table of the snapshot being installed, or
+    /// null while the applier does not have the snapshot.
     /// </summary>
     private SessionInquiry? asked;
 
@@ -44,7 +47,10 @@ internal sealed class StateSwitch(
     /// </summary>
     public long? Wanted { get; private set; }
 
-    /// <summary>Updates <see cref="Wanted"/>, and tells the driver if it has changed.</summary>
+    /// <summary>
+    /// Updates which index a snapshot from another member must reach, if one is needed (<see cref="Wanted"/>), and
+    /// tells the driver if it has changed.
+    /// </summary>
     /// <param name="isUseless">True if the present state cannot take the next entry, so that only a snapshot
     /// helps.</param>
     public void NoticeWanted(bool isUseless)
@@ -77,8 +83,8 @@ internal sealed class StateSwitch(
     }
 
     /// <summary>
-    /// Hands the snapshot to the applier once the log's record of it is flushed. Before that, a crash would bring the
-    /// old log back, without the state that belongs to it.
+    /// Hands a downloaded snapshot to the applier once the log's record of it is flushed. Before that, a crash would
+    /// bring the old log back, without the state that belongs to it.
     /// </summary>
     public void Advance(Proposer proposer)
     {
@@ -92,7 +98,8 @@ internal sealed class StateSwitch(
     }
 
     /// <summary>
-    /// Notes that the applier has switched to the snapshot, and returns the inquiry that the applier has answered.
+    /// Notes that the applier has switched to the downloaded snapshot, and returns the proposals that the applier was
+    /// asked to look up in that snapshot's session table.
     /// </summary>
     public SessionInquiry Done()
     {
@@ -222,7 +229,7 @@ internal sealed class StateSwitch(
         }
     }
 
-    /// <summary>Notes that the log has a record of the snapshot, which may not be flushed yet.</summary>
+    /// <summary>Notes that the log has a record of this downloaded snapshot, which may not be flushed yet.</summary>
     private void Placed(SnapshotCollected collected)
     {
         placed = collected;

@@ -18,8 +18,9 @@ internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, Consensu
     private (long Term, long At, long Index) probe = (-1, 0, 0);
 
     /// <summary>
-    /// Starts a probe if the change needs one, and returns whether its result is known, so that the leader can decide.
-    /// Call it again after false, which lasts a few election timeouts at most.
+    /// Returns whether the leader knows which voters can write, so that it can decide on a change of the voters or of
+    /// the placement goal. To find that out, it appends an empty entry and waits for their flushes. Call it again after
+    /// false, which lasts a few election timeouts at most.
     /// </summary>
     /// <param name="now">The current time, in ns.</param>
     /// <param name="askedAt">The time at which this leader was first asked for the change.</param>

@@ -24,7 +24,10 @@ internal sealed class WriteHealth(ReplicaOptions options, RaftCore core, IReplic
         writes.Tick(now, proposer.Unsettled > 0, proposer.AppliedWrites);
     }
 
-    /// <summary>Returns the wait that is overdue first, or null if nothing waits.</summary>
+    /// <summary>
+    /// Returns what this replica is waiting for, a flush of its log or one of its writes, whichever will be overdue
+    /// first. Returns null if it waits for neither.
+    /// </summary>
     public WriteStall? Capture()
     {
         if (proposer.Oldest is { } oldest)

@@ -24,7 +24,10 @@ internal static class LostWritesNotice
         _ = Task.WaitAny([rpc.CallAllAsync(Topic, request, Timeout)], Timeout);
     }
 
-    /// <summary>Calls <paramref name="record"/> with the sender of each notice.</summary>
+    /// <summary>
+    /// Registers the handler for the notices of members that hold writes which the cluster has lost. It calls
+    /// <paramref name="record"/> with the sender of each notice.
+    /// </summary>
     public static void Serve(MemberRpc rpc, Func<MemberId, CancellationToken, Task> record) =>
         _ = rpc.Handle(Topic, async (request, token) =>
         {

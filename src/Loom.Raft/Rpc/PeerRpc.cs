@@ -84,8 +84,8 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
     }
 
     /// <summary>
-    /// Queues a request, and starts another connection if one is needed and allowed. Returns a refusal, or null if the
-    /// request was queued.
+    /// Queues an RPC request to a peer, and starts another connection if one is needed and allowed. Returns a refusal,
+    /// or null if the request was queued.
     /// </summary>
     private RpcResponse? Enqueue(MemberId peer, Waiting waiting)
     {

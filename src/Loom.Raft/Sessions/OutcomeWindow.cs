@@ -17,7 +17,7 @@ internal sealed class OutcomeWindow
 
     public enum State : byte
     {
-        /// <summary>No write with this sequence has come yet.</summary>
+        /// <summary>No write with this sequence number has been seen in the session yet.</summary>
         Empty,
 
         /// <summary>The write is to be applied, and its outcome is not known yet.</summary>
@@ -33,10 +33,15 @@ internal sealed class OutcomeWindow
     /// </summary>
     public long Floor { get; private set; }
 
-    /// <summary>The number of sequences that are pending or done.</summary>
+    /// <summary>
+    /// The number of the session's writes that are tracked here, whether their outcome is known yet or not.
+    /// </summary>
     public int Count { get; private set; }
 
-    /// <summary>Raises the floor and forgets what falls below it.</summary>
+    /// <summary>
+    /// Raises the lowest sequence number that the session may still retry (<see cref="Floor"/>), and forgets the
+    /// outcomes of the writes below it.
+    /// </summary>
     public void RaiseFloor(long floor)
     {
         if (floor <= Floor)
@@ -60,7 +65,8 @@ internal sealed class OutcomeWindow
     }
 
     /// <summary>
-    /// Returns the state of a sequence, and its outcome if it is done. A sequence outside the window is empty.
+    /// Returns whether the session's write with this sequence number is unknown, being applied or done, and its outcome
+    /// if it is done. A number outside the tracked range counts as unknown (<c>Empty</c>).
     /// </summary>
     public State Find(long sequence, out Outcome outcome)
     {
@@ -75,7 +81,10 @@ internal sealed class OutcomeWindow
         return states[at];
     }
 
-    /// <summary>Stores the state and the outcome of a sequence, which must lie inside the window.</summary>
+    /// <summary>
+    /// Stores the state and the outcome of the session's write with this sequence number, which must be one of the
+    /// 1,024 from <see cref="Floor"/> on.
+    /// </summary>
     public void Set(long sequence, State state, in Outcome outcome)
     {
         if (sequence < Floor || sequence - Floor >= Size)
@@ -122,6 +131,8 @@ internal sealed class OutcomeWindow
         outcomes = newOutcomes;
     }
 
-    /// <summary>The first sequence beyond the allocated slots. All sequences from there on are empty.</summary>
+    /// <summary>
+    /// The first sequence number for which the arrays have no room yet. No write from there on has been recorded.
+    /// </summary>
     public long End => Floor + states.Length;
 }

@@ -39,8 +39,8 @@ internal enum SessionVerdict : byte
     BeyondWindow = 5,
 
     /// <summary>
-    /// The write repeats one of the same batch, whose outcome is not recorded yet. Apply and record the writes gathered
-    /// so far, and then decide again.
+    /// The write is a retry of one in the same batch of entries, whose outcome is not recorded yet. Apply and record
+    /// the writes gathered so far, and then decide again.
     /// </summary>
     Wait = 6,
 }

@@ -126,8 +126,9 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Decides whether a write must be applied, is a repeat, or is refused, and raises the floor of its session. After
-    /// the verdict <see cref="SessionVerdict.Wait"/>, it is safe to call it again for the same write.
+    /// Decides whether a write must be applied, is a repeat, or is refused, and lets its session forget the outcomes
+    /// below <paramref name="floor"/>. After the verdict <see cref="SessionVerdict.Wait"/>, it is safe to call it again
+    /// for the same write.
     /// </summary>
     /// <param name="index">The index of the write's entry.</param>
     /// <param name="clusterTime">The cluster time in that entry, in ns.</param>
@@ -155,8 +156,8 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Keeps the outcome of a write whose verdict was <see cref="SessionVerdict.Apply"/>, for its repeats. It does
-    /// nothing if the session has ended since, or the floor has passed the write.
+    /// Keeps the outcome of a write whose verdict was <see cref="SessionVerdict.Apply"/>, for its retries. It does
+    /// nothing if the session has ended since, or its sender has said that it will not retry this write.
     /// </summary>
     public void Record(ProposalId id, in Outcome outcome)
     {
@@ -229,7 +230,10 @@ internal sealed class SessionTable
         owners = read.ToImmutableSortedDictionary(static session => session.Id, static session => session.Owner);
     }
 
-    /// <summary>Returns the verdict for a sequence of an open session, and changes nothing.</summary>
+    /// <summary>
+    /// Returns whether the write with this sequence number in an open session is new, a repeat or refused. It changes
+    /// nothing.
+    /// </summary>
     private static SessionDecision Classify(Session session, long sequence)
     {
         if (sequence < session.Window.Floor)
@@ -271,8 +275,9 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Marks a sequence as decided, and ends other sessions if the table has too many outcomes. The sequence counts at
-    /// once, before its outcome is known, so that the batching of entries has no effect on which sessions end.
+    /// Records that the write with this sequence number is going to be applied, and ends other sessions if the table
+    /// has too many outcomes. The sequence counts at once, before its outcome is known, so that the batching of entries
+    /// has no effect on which sessions end.
     /// </summary>
     private void Reserve(Session session, long sequence)
     {

@@ -11,8 +11,8 @@ internal sealed class CapturedSnapshot(SnapshotManifest described, IStateSnapsho
     private SnapshotManifest? whole;
 
     /// <summary>
-    /// The complete manifest. The first read makes the state serialize its header, which may take long. So the owner's
-    /// thread reads it, and never the consensus loop.
+    /// The snapshot's description (its manifest), including the state machine's header. The first read makes the state
+    /// serialize its header, which may take long. So the owner's thread reads it, and never the consensus loop.
     /// </summary>
     public SnapshotManifest Manifest => whole ??= described with { Header = state.Header };
 

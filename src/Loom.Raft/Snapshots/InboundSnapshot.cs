@@ -21,7 +21,10 @@ internal sealed class InboundSnapshot(
 
     public TransferPosition Position { get; private set; } = TransferPosition.Start;
 
-    /// <summary>Writes the next chunk into the installation.</summary>
+    /// <summary>
+    /// Writes the next chunk of the snapshot into the new state that is being built. <paramref name="number"/> counts
+    /// the chunks from 1.
+    /// </summary>
     /// <exception cref="WireException">The number is not that of the next chunk.</exception>
     /// <exception cref="InstallationException">The installation could not write the chunk.</exception>
     public void Take(long number, StateChunk chunk)
@@ -40,18 +43,20 @@ internal sealed class InboundSnapshot(
     public bool IsWhole(SnapshotEnd end) =>
         end.Chunks == Position.Chunks && end.Bytes == Position.Bytes && end.Hash == Position.Hash;
 
-    /// <summary>Verifies the state and makes it durable.</summary>
+    /// <summary>Verifies the downloaded state after its last chunk, and makes it durable.</summary>
     /// <exception cref="InstallationException">The state is damaged, or the disk is full.</exception>
     public void Complete() => InstallationException.Guard(installation.Complete);
 
-    /// <summary>Returns the installation, which the caller owns from now on.</summary>
+    /// <summary>Returns the new state into which the snapshot was downloaded. The caller owns it from now on.</summary>
     public IStateInstallation HandOver()
     {
         handedOver = true;
         return installation;
     }
 
-    /// <summary>Deletes what has been downloaded, unless the installation was handed over.</summary>
+    /// <summary>
+    /// Deletes the part of the snapshot that has been downloaded, unless <c>HandOver</c> has given it to a new owner.
+    /// </summary>
     public void Discard()
     {
         if (!handedOver)

@@ -25,7 +25,7 @@ internal sealed class OutboundSnapshot(MemberId receiver, long since)
     /// </summary>
     public long Since { get; } = since;
 
-    /// <summary>The captured state, or null until the replica has provided it.</summary>
+    /// <summary>The captured state that is sent to the receiver, or null until the replica has provided it.</summary>
     public CapturedSnapshot? Captured { get; set; }
 
     /// <summary>True while a thread sends this snapshot, or waits for its capture.</summary>
@@ -37,7 +37,10 @@ internal sealed class OutboundSnapshot(MemberId receiver, long since)
     /// <summary>The position up to which the snapshot has been sent.</summary>
     public TransferPosition Position { get; private set; } = TransferPosition.Start;
 
-    /// <summary>Moves the position past one more chunk, and remembers it for a later resume.</summary>
+    /// <summary>
+    /// Notes that one more chunk of the snapshot is sent, and remembers the position after it, so that the transfer can
+    /// resume there.
+    /// </summary>
     public void Advance(StateChunk chunk)
     {
         Position = Position.After(chunk);
@@ -50,8 +53,8 @@ internal sealed class OutboundSnapshot(MemberId receiver, long since)
     }
 
     /// <summary>
-    /// Rewinds to the position that the receiver has reached. Returns false if the transfer never passed that position,
-    /// or passed it too long ago.
+    /// Rewinds the transfer of the snapshot to the position that the receiver has reached. Returns false if the
+    /// transfer never passed that position, or passed it too long ago.
     /// </summary>
     public bool ReturnTo(TransferPosition position)
     {

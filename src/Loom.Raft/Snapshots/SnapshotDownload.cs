@@ -26,7 +26,7 @@ internal sealed class SnapshotDownload(
     /// <summary>The member that sends the current download, or null if there is none.</summary>
     public MemberId? Source => inbound?.Source;
 
-    /// <summary>The position up to which the current download has arrived.</summary>
+    /// <summary>How far the current download of a snapshot has come: its chunks, its bytes and their hash.</summary>
     public TransferPosition Position => inbound?.Position ?? TransferPosition.Start;
 
     /// <summary>
@@ -56,7 +56,9 @@ internal sealed class SnapshotDownload(
         }
     }
 
-    /// <summary>Deletes what has arrived, unless it was handed over.</summary>
+    /// <summary>
+    /// Deletes the part of the snapshot that has been downloaded, unless the replica has taken it over.
+    /// </summary>
     public void Drop()
     {
         inbound?.Discard();

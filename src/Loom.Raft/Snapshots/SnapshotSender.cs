@@ -11,14 +11,15 @@ namespace Loom.Raft.Snapshots;
 internal sealed record SourceLimits
 {
     /// <summary>
-    /// The maximum number of captures that are held at a time. Each keeps memory that compaction cannot free.
+    /// The maximum number of captured snapshots that are held for receivers at a time. Each keeps memory that
+    /// compaction cannot free.
     /// </summary>
     public int Captures { get; init; } = 2;
 
-    /// <summary>How long a capture is kept for a receiver whose connection has broken.</summary>
+    /// <summary>How long a captured snapshot is kept for a receiver whose connection has broken.</summary>
     public long IdleTime { get; init; } = 60_000_000_000;
 
-    /// <summary>How long a capture may be held in total.</summary>
+    /// <summary>How long a captured snapshot may be held for its receiver in total.</summary>
     public long Age { get; init; } = 600_000_000_000;
 
     /// <summary>
@@ -55,7 +56,7 @@ internal sealed class SnapshotSender(
     private readonly List<OutboundSnapshot> outbound = [];
     private bool closing;
 
-    /// <summary>The number of captures that are being sent, or are kept for a receiver to resume.</summary>
+    /// <summary>The number of captured snapshots that are being sent, or are kept for a receiver to resume.</summary>
     public int Held
     {
         get
@@ -68,8 +69,8 @@ internal sealed class SnapshotSender(
     }
 
     /// <summary>
-    /// Serves one connection until it ends. If the transfer is incomplete, the call returns only when another
-    /// connection has resumed it, or its capture is released.
+    /// Sends a snapshot to the member that has opened this connection, until the connection ends. If the transfer is
+    /// incomplete, the call returns only when another connection has resumed it, or its captured state is released.
     /// </summary>
     public void Serve(BulkConnection connection)
     {
@@ -129,8 +130,8 @@ internal sealed class SnapshotSender(
     }
 
     /// <summary>
-    /// Finds the capture that the request resumes, or makes room for a new one. Returns the refusal, or null if the
-    /// request is admitted.
+    /// Finds the captured snapshot whose transfer the request resumes, or makes room for a new one. Returns the
+    /// refusal, or null if the request is admitted.
     /// </summary>
     private SnapshotRefusal? Admit(MemberId receiver, SnapshotRequest request, out OutboundSnapshot? mine)
     {
@@ -319,8 +320,8 @@ internal sealed class SnapshotSender(
     }
 
     /// <summary>
-    /// Asks the replica for a capture, and waits for it. Returns null if none comes in time. A capture that arrives too
-    /// late is disposed of.
+    /// Asks the replica to capture a snapshot of its state, and waits for it. Returns null if none comes in time. A
+    /// capture that arrives too late is disposed of.
     /// </summary>
     private CapturedSnapshot? Capture()
     {
@@ -375,8 +376,8 @@ internal sealed class SnapshotSender(
     }
 
     /// <summary>
-    /// Cleans up after a connection has ended. If the transfer is incomplete, this thread first waits until the
-    /// receiver's next connection takes the capture over, or until the capture expires.
+    /// Cleans up after a connection on which a snapshot was sent has ended. If the transfer is incomplete, this thread
+    /// first waits until the receiver's next connection takes the captured state over, or until the capture expires.
     /// </summary>
     private void Leave(OutboundSnapshot mine, bool done)
     {

@@ -33,7 +33,9 @@ internal sealed class SourceChoice(MemberId self)
         since = now;
     }
 
-    /// <summary>Returns the member to ask now, or null if the caller should wait and try again.</summary>
+    /// <summary>
+    /// Returns the member to ask for a snapshot now, or null if the caller should wait and try again.
+    /// </summary>
     public MemberId? Next(long now, IReadOnlyList<SourceCandidate> candidates)
     {
         SourceCandidate[] there = [.. candidates.Where(c => c.Id != self && c.Connected)];
@@ -115,7 +117,7 @@ internal sealed class SourceChoice(MemberId self)
     /// </summary>
     public void Unreachable(long now, MemberId source) => Bar(source, now + 10 * Second);
 
-    /// <summary>Records that a member has sent damaged data. It is skipped for five minutes.</summary>
+    /// <summary>Records that a member has sent a damaged snapshot. It is not asked again for five minutes.</summary>
     public void Damaged(long now, MemberId source) => Bar(source, now + 300 * Second);
 
     private void Bar(MemberId source, long until)

@@ -34,12 +34,14 @@ internal enum RefusalReason : byte
     Failed = 4,
 
     /// <summary>
-    /// The source no longer has the capture that is to be resumed, or does not know that position. The receiver must
-    /// start over.
+    /// The source no longer has the captured snapshot whose transfer is to be resumed, or does not know the receiver's
+    /// position in it. The receiver must start over.
     /// </summary>
     Unknown = 5,
 
-    /// <summary>The source has held the capture for the maximum time (rule S4). The receiver must start over.</summary>
+    /// <summary>
+    /// The source has held the captured snapshot for the maximum time (rule S4). The receiver must start over.
+    /// </summary>
     Expired = 6,
 
     /// <summary>The source is closing, or has not formed its cluster yet.</summary>

@@ -18,7 +18,9 @@ internal sealed record TransferPosition(long Chunks, long Bytes, UInt128 Hash, R
     /// <summary>The position before the first chunk.</summary>
     public static readonly TransferPosition Start = new(0, 0, 0, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Returns the position after one more chunk. It holds a copy of the chunk's cursor.</summary>
+    /// <summary>
+    /// Returns how far a snapshot transfer has come after one more chunk. It holds a copy of the chunk's cursor.
+    /// </summary>
     public TransferPosition After(StateChunk chunk)
     {
         Span<byte> prefix = stackalloc byte[20];

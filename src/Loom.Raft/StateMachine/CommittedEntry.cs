@@ -21,7 +21,8 @@ public readonly record struct CommittedEntry(
 )
 {
     /// <summary>
-    /// The number of this write in a shared entry, from 1 on, or 0 if the write has its entry to itself (rule P7).
+    /// The number of this write among several that share one log entry, from 1 on, or 0 if the write has its entry to
+    /// itself (rule P7).
     /// </summary>
     internal int Part { get; init; }
 }

@@ -41,7 +41,7 @@ internal sealed class ChangeProof(Configuration current, Configuration wanted, I
     /// </summary>
     private bool StopsHalfWay => missing.Count > 0 && PlacementProof.Of(joint, missing).AnyMembers < 0;
 
-    /// <summary>Returns why the change must be refused, or null if it may be made.</summary>
+    /// <summary>Returns why the change of the members must be refused, or null if it may be made.</summary>
     /// <param name="acceptRisk">The caller's reason for accepting that the cluster will survive fewer failures, or
     /// null. No reason allows a change that stops all writes.</param>
     public string? Refusal(string? acceptRisk) =>
@@ -54,7 +54,8 @@ internal sealed class ChangeProof(Configuration current, Configuration wanted, I
         : null;
 
     /// <summary>
-    /// Returns a smallest loss that is fatal after the change, of a kind that was harmless before it.
+    /// Returns a smallest set of failures that stops the cluster after the change of the members, and is of a kind that
+    /// it survived before.
     /// </summary>
     private Loss Newly() =>
         after.AnyMembers == 0 ? new Loss([], after.FatalMembers)

@@ -56,8 +56,8 @@ internal sealed class DeadStandbys(MemberHealth members)
     public void Forget() => watchedSince = long.MinValue;
 
     /// <summary>
-    /// Notes that the leader has checked the members again. After a long gap the observation starts over, because time
-    /// in which this process did not run says nothing about a standby.
+    /// Notes that the leader has checked the members again. After a long gap the observation of silent standbys starts
+    /// over, because time in which this process did not run says nothing about a standby.
     /// </summary>
     /// <param name="longestGap">The longest time between two calls that still counts as continuous, in
     /// nanoseconds.</param>
@@ -172,9 +172,9 @@ internal sealed class DeadStandbys(MemberHealth members)
     }
 
     /// <summary>
-    /// Returns whether a standby's record of being dead must be dropped, because it was heard recently, or this leader
-    /// hears nothing of its datacenter. A new leader counts all members as just heard, and that alone does not end a
-    /// record.
+    /// Returns whether a standby must be dropped from the cluster's record of dead standbys, because it was heard
+    /// within the last <paramref name="proof"/> nanoseconds, or this leader has heard nothing of its datacenter for
+    /// that long. A new leader counts all members as just heard, and that alone does not end a record.
     /// </summary>
     private bool EndsRecord(Configuration current, Member standby, long proof) =>
         UnheardFor(standby) < Math.Min(proof, members.Now - watchedSince)

@@ -7,7 +7,7 @@ namespace Loom.Raft.Topology;
 /// </summary>
 internal enum DepartureState : byte
 {
-    /// <summary>The member should wait, and ask again.</summary>
+    /// <summary>The member's vote cannot be moved to a standby yet. It should wait, and ask again.</summary>
     Waits = 0,
 
     /// <summary>The member has no vote, and will not get one from another member that stops.</summary>
@@ -34,8 +34,8 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
     private Configuration Current => settled.Configuration;
 
     /// <summary>
-    /// Returns the change that moves the next vote, or null if none can move now. The leader's own vote goes last,
-    /// because that needs a transfer of leadership.
+    /// Returns the change of the configuration that moves the vote of the next stopping voter to a standby, or null if
+    /// no vote can move now. The leader's own vote goes last, because that needs a transfer of leadership.
     /// </summary>
     /// <param name="waiting">The members that wait for the leader's response, each with the time at which it
     /// asked.</param>
@@ -51,7 +51,8 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
         ).FirstOrDefault();
 
     /// <summary>
-    /// Returns the response for a stopping member for which <see cref="Next"/> has no move, with the reason.
+    /// Returns what the leader tells a stopping member whose vote <see cref="Next"/> does not move: that it has no
+    /// vote, keeps its vote, or should wait. The result includes the reason.
     /// </summary>
     public (DepartureState State, string Reason) Of(MemberId id, long askedAt)
     {
@@ -83,8 +84,8 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
             .OrderByDescending(standby => (standby.Role == MemberRole.Suspended, members.WellFor(standby.Id)));
 
     /// <summary>
-    /// Returns why a standby cannot take the vote now, or null if it can. A standby that died a moment ago still looks
-    /// healthy, so it must have responded since the voter asked.
+    /// Returns why a standby cannot take over the vote of a stopping voter now, or null if it can. A standby that died
+    /// a moment ago still looks healthy, so it must have responded since the voter asked.
     /// </summary>
     private string? WhyUnfit(Member heir, long askedAt) =>
         stopping.Contains(heir.Id) ? "stops too"
@@ -95,8 +96,9 @@ internal sealed class Departures(ConfigurationAt settled, MemberHealth members, 
         : null;
 
     /// <summary>
-    /// Returns the move of one vote. If the voter is a stand-in, its successor becomes one, so that the autopilot can
-    /// still take that vote back.
+    /// Returns the change that gives the vote of <paramref name="voter"/> to the standby <paramref name="heir"/>. If
+    /// the voter holds that vote only until a failure is over (a stand-in), the same goes for the heir, so that the
+    /// autopilot can still take that vote back.
     /// </summary>
     private VoteMove Move(Member voter, Member heir)
     {

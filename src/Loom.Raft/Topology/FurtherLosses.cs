@@ -48,7 +48,8 @@ internal static class FurtherLosses
     }
 
     /// <summary>
-    /// The text for the time without a leader, when it is not yet known which members the next leader will hear.
+    /// The status text that replaces the list of survivable failures while there is no leader, when it is not yet known
+    /// which members the next leader will hear.
     /// </summary>
     internal const string WhileElecting = "No member leads now: writes wait for an election.";
 

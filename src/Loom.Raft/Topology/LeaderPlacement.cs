@@ -169,8 +169,9 @@ internal sealed class LeaderPlacement(
     }
 
     /// <summary>
-    /// Returns a voter that hears all members that this leader hears, and also a voter that this leader has lost.
-    /// Returns null if there is none, because any other leader would lose a member too.
+    /// Returns a voter that hears all members that this leader hears, and also a voter that this leader no longer
+    /// hears, so that it would be a better leader. Returns null if there is none, because any other leader would lose a
+    /// member too.
     /// </summary>
     private BetterLeader? BeyondTheCut(Configuration current, ulong connected)
     {

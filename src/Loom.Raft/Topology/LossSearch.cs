@@ -17,7 +17,9 @@ internal sealed class LossSearch
     private readonly MemberId[][] halves;
     private readonly IReadOnlyList<Datacenter> datacenters;
 
-    /// <summary>Prepares the search for a configuration, which may be joint.</summary>
+    /// <summary>
+    /// Prepares to search for the failures that stop a cluster with this configuration, which may be joint.
+    /// </summary>
     public LossSearch(Configuration configuration)
     {
         quorum = new CommitQuorum(configuration);
@@ -71,8 +73,9 @@ internal sealed class LossSearch
             .MinBy(loss => loss.Members.Count)!;
 
     /// <summary>
-    /// Returns the orders in which to lose the voters of one half. Any order takes the majority equally soon. To leave
-    /// only one datacenter soonest, the voters of the largest one go last.
+    /// Returns the orders in which the search lets a set of voters fail. <paramref name="half"/> is all voters, or the
+    /// old or the new ones of a joint configuration. Any order takes the majority equally soon. To leave only one
+    /// datacenter soonest, the voters of the largest one go last.
     /// </summary>
     private MemberId[][] MemberOrders(MemberId[] half, IReadOnlyCollection<MemberId> lost)
     {
@@ -83,8 +86,8 @@ internal sealed class LossSearch
     }
 
     /// <summary>
-    /// Returns the datacenters, sorted by how many voters of this half are left in them, the largest first. Equal ones
-    /// keep the order of their names.
+    /// Returns the datacenters, sorted by how many of the voters in <paramref name="half"/> they have that are not
+    /// lost, the largest first. Equal ones keep the order of their names.
     /// </summary>
     private Datacenter[] LargestFirst(MemberId[] half, IReadOnlyCollection<MemberId> lost)
     {
@@ -92,7 +95,10 @@ internal sealed class LossSearch
         return [.. datacenters.OrderByDescending(datacenter => IdsOf(datacenter).Count(left.Contains))];
     }
 
-    /// <summary>Returns the shortest prefix of any of the orders whose loss is fatal.</summary>
+    /// <summary>
+    /// Returns the fewest members or datacenters from the start of any of these lists whose loss, in addition to
+    /// <paramref name="lost"/>, stops the cluster.
+    /// </summary>
     private T[] Shortest<T>(
         IEnumerable<T[]> orders,
         Func<T, IEnumerable<MemberId>> membersOf,

@@ -109,7 +109,10 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             ? NotFound(step.Id)
             : null;
 
-    /// <summary>Returns the configuration to which the change leads, or the first refusal.</summary>
+    /// <summary>
+    /// Returns the configuration to which a change of the members or of a setting leads, or the first reason to refuse
+    /// it.
+    /// </summary>
     public PlannedChange Apply(MembershipChange change)
     {
         if (change is { Setting: (string name, string value), Steps.Count: 0 })

@@ -8,7 +8,7 @@ namespace Loom.Raft;
 /// <param name="Because">A counter-example if the answer is no, and otherwise an empty text.</param>
 internal sealed record PlacementCheck(string Question, bool IsYes, string Because)
 {
-    /// <summary>Returns the question and its answer in one line.</summary>
+    /// <summary>Returns the question about survivable failures and its answer in one line.</summary>
     public override string ToString() => IsYes ? $"{Question} Yes." : $"{Question} No: {Because}.";
 
     /// <summary>

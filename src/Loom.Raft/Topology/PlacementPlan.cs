@@ -38,7 +38,10 @@ internal sealed class PlacementPlan
     /// </summary>
     public IReadOnlyList<string> Steps => mend?.Steps ?? [];
 
-    /// <summary>The datacenters after the <see cref="Steps"/>. The list is empty if there are no steps.</summary>
+    /// <summary>
+    /// The planned datacenters as they would be after the suggested changes (<see cref="Steps"/>), so that any one of
+    /// them may be lost. The list is empty if there are no such changes.
+    /// </summary>
     public IReadOnlyList<PlannedDatacenter> Mended => mend?.Datacenters ?? [];
 
     /// <summary>Evaluates a plan.</summary>

@@ -22,7 +22,8 @@ internal static class PlacementSentence
     ];
 
     /// <summary>
-    /// Returns the sentence for a cluster in which all members are up, such as "You can lose any one datacenter."
+    /// Returns a sentence that says which failures a configuration survives if all its members are up, such as "You can
+    /// lose any one datacenter."
     /// </summary>
     public static string Of(Configuration configuration)
     {

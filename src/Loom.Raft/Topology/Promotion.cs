@@ -16,7 +16,10 @@ internal static class Promotion
     /// <summary>How long a member that is ready waits for the others that join with it, in nanoseconds.</summary>
     public const long Timeout = 30_000_000_000;
 
-    /// <summary>Returns the promotion to propose now, or null.</summary>
+    /// <summary>
+    /// Returns the change that makes joining members voters because they have caught up, or null if none is to be
+    /// proposed now.
+    /// </summary>
     /// <param name="at">The configuration in force.</param>
     /// <param name="peers">What the leader knows of the other members.</param>
     /// <param name="lastIndex">The last index of the leader's log.</param>
@@ -70,8 +73,8 @@ internal static class Promotion
     }
 
     /// <summary>
-    /// Returns those of the ready members that can get a vote without letting one datacenter acknowledge writes alone
-    /// (rule E10).
+    /// Returns those of the caught-up joining members that can get a vote without letting one datacenter acknowledge
+    /// writes alone (rule E10).
     /// </summary>
     private static MemberId[] Allowed(Configuration current, MemberId[] ready)
     {

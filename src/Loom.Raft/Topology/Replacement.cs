@@ -23,12 +23,15 @@ internal static class Replacement
     public const long LearnerTimeout = 60_000_000_000;
 
     /// <summary>
-    /// The number of entries that a learner may still lack when it takes the place. About that many are replicated in
-    /// the time that the change takes.
+    /// The number of entries that a learner may still lack when it takes the place of the member that it replaces.
+    /// About that many are replicated in the time that the change takes.
     /// </summary>
     public const long CaughtUp = 1_000;
 
-    /// <summary>Returns the next step of a replacement to propose now, or null.</summary>
+    /// <summary>
+    /// Returns the next change to propose so that a member with a new data directory replaces its predecessor, or null
+    /// if there is none now.
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
     /// <param name="newcomers">The new directories that wait to replace the member of their name.</param>
     /// <param name="peers">What the leader knows of the other members.</param>
@@ -155,8 +158,8 @@ internal static class Replacement
 
     /// <summary>
     /// Returns the change that replaces a member which lost its directory before it became a voter or a standby. It
-    /// counts for no quorum, so the new directory takes its place at once. This is not used for a place that no
-    /// directory has had yet, because the first directory that comes simply takes its id.
+    /// counts for no quorum, so the new directory takes its place at once. This is not used for an added member that
+    /// has had no directory yet, because the first directory that comes simply takes its id.
     /// </summary>
     private static ProposedChange BeginAgain(Configuration current, Member newcomer, Member copying) =>
         new(

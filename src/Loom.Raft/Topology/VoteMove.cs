@@ -22,11 +22,14 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
         (QuorumSpread.LostTo(Current, Wanted) is null && (SurvivesDatacenter(Wanted) || !SurvivesDatacenter(Current)));
 
     /// <summary>
-    /// True if the move is safe, and the cluster with all members up survives at least the same failures as before.
+    /// True if this move of votes is safe (<c>IsSafe</c>), and the cluster with all members up survives at least the
+    /// same failures as before.
     /// </summary>
     public bool IsHarmless => IsSafe && !PlacementProof.Of(Wanted).ToleratesLessThan(PlacementProof.Of(Current));
 
-    /// <summary>Returns the move that takes and gives these votes.</summary>
+    /// <summary>
+    /// Returns the change of the configuration in which some members lose their vote and others get one.
+    /// </summary>
     /// <param name="current">The configuration in force.</param>
     /// <param name="demoted">The members that lose their vote.</param>
     /// <param name="promoted">The members that get a vote. A standby among them becomes a stand-in.</param>

@@ -20,7 +20,10 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
     public static int AdditionalVotes(Configuration current) =>
         current.Members.Count(m => m.IsStandIn) - current.Members.Count(m => m.Role == MemberRole.Suspended);
 
-    /// <summary>Returns the next change, or what it is waiting for. Returns null if no vote can return now.</summary>
+    /// <summary>
+    /// Returns the next change that undoes a move of votes after a failure is over, or advice that says what this
+    /// change is waiting for. Returns null if no vote can return now.
+    /// </summary>
     public AutopilotAdvice? Next(Configuration current)
     {
         return VotersOf(current).All(m => members.IsWell(m.Id))
@@ -92,8 +95,8 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
     }
 
     /// <summary>
-    /// Returns the advice to take back the additional votes of stand-ins, two at a time, as they were given. Returns
-    /// null if there are none, or that is not safe.
+    /// Returns the advice to take back the additional votes that standbys got during a failure, two at a time, as they
+    /// were given. Returns null if there are none, or that is not safe.
     /// </summary>
     private AutopilotAdvice? EndLoan(Configuration current)
     {

@@ -13,7 +13,10 @@ internal ref struct BodyArrays(int bytes)
     private int left = bytes;
     private Memory<byte> free;
 
-    /// <summary>Returns a copy of the next body.</summary>
+    /// <summary>
+    /// Returns a copy of the next entry's or proposal's body in a received message, so that the receive buffer can be
+    /// reused.
+    /// </summary>
     /// <exception cref="WireException">The bodies are longer than their message.</exception>
     public ReadOnlyMemory<byte> Copy(scoped ReadOnlySpan<byte> body)
     {

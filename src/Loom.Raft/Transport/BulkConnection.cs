@@ -45,7 +45,7 @@ internal sealed class BulkConnection : IDisposable
         return output;
     }
 
-    /// <summary>Sends the message that was written since <see cref="Begin"/>.</summary>
+    /// <summary>Sends the message whose body was written to the writer that <see cref="Begin"/> has returned.</summary>
     /// <exception cref="SocketException">The connection is broken, or the peer accepted no bytes within the
     /// limit.</exception>
     public void Send(FrameKind kind)

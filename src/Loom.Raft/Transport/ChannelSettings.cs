@@ -55,8 +55,9 @@ internal sealed record ChannelSettings
     public int MaxPendingHandshakes { get; init; } = 32;
 
     /// <summary>
-    /// The time after which a bulk channel is closed if the other side neither sends nor accepts bytes. A bulk channel
-    /// has no pings, so the limit must exceed the time that capturing the state or reading cold records may take.
+    /// The time after which a bulk channel, which carries a snapshot or requests, is closed if the other side neither
+    /// sends nor accepts bytes. A bulk channel has no pings, so the limit must exceed the time that capturing the state
+    /// or reading cold records may take.
     /// </summary>
     public long BulkSilenceLimit { get; init; } = 20_000_000_000;
 
@@ -134,8 +135,8 @@ internal interface IPeerEvents
     void Received(ForwardMessage message, int bytes);
 
     /// <summary>
-    /// Reports that the calling thread has delivered all that had arrived. The thread holds no lock, so the owner may
-    /// use it to process those messages.
+    /// Reports that the calling thread, which receives from a peer, has delivered all messages that had arrived. The
+    /// thread holds no lock, so the transport's owner may use it to process those messages.
     /// </summary>
     void Settled();
 

@@ -13,8 +13,8 @@ namespace Loom.Raft.Transport;
 internal sealed class ChannelWriter(Peer peer, TransportContext context)
 {
     /// <summary>
-    /// The bytes after which the loop leaves the rest to the channel's thread, because the loop has other peers to
-    /// serve.
+    /// The number of bytes that the consensus loop sends to a peer itself before it leaves the rest to the channel's
+    /// thread, because the loop has other peers to serve.
     /// </summary>
     private const int MostAtOnce = 16 * 1024;
 
@@ -23,7 +23,9 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
     private readonly WireWriter output = new(64 * 1024);
     private readonly WireWriter scratch = new();
 
-    /// <summary>The connection on which the loop may write, or null if only the channel's thread may.</summary>
+    /// <summary>
+    /// The connection on which the consensus loop may write directly, or null if only the channel's thread may.
+    /// </summary>
     private ChannelWire? open;
 
     /// <summary>
@@ -89,8 +91,9 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
     }
 
     /// <summary>
-    /// Sends a pong and a ping, each only if its stamp is not 0, and then waiting messages. The channel's thread calls
-    /// it.
+    /// Sends a pong and a ping, and then the waiting messages. <paramref name="pong"/> is the time in the peer's ping
+    /// to echo, and <paramref name="ping"/> the time for a new ping. Each is sent only if it is not 0. The channel's
+    /// thread calls it.
     /// </summary>
     /// <returns>False if there was nothing to send.</returns>
     public bool Write(ChannelWire wire, long pong, long ping)

@@ -33,7 +33,8 @@ internal sealed class ClockComparison
     private const long ShortestPause = 10_000_000;
 
     /// <summary>
-    /// The change of the rate beyond which the measurement starts over, because older pongs would hide the change.
+    /// The relative change in the speed of the peer's clock beyond which its measurement starts over, because older
+    /// readings would hide the change.
     /// </summary>
     private const double Steady = 0.01;
 
@@ -83,7 +84,8 @@ internal sealed class ClockComparison
     }
 
     /// <summary>
-    /// Returns the pause that this pong reveals in a clock which was right until now, or null if there is none.
+    /// Returns the pause that the newest reading of a peer's clock reveals, if that clock was right until now, or null
+    /// if there is none.
     /// </summary>
     private ClockPause? ShortPause(Sample newest)
     {
@@ -105,8 +107,8 @@ internal sealed class ClockComparison
     }
 
     /// <summary>
-    /// Returns by how many nanoseconds a pong deviates from the rate so far, beyond this slack, and how much time the
-    /// other clock has then lost.
+    /// Returns by how many nanoseconds the newest reading of a peer's clock deviates from that clock's rate so far,
+    /// beyond this slack, and how much time the other clock has then lost.
     /// </summary>
     private (double Excess, long Lost) Unexplained(Sample newest, double slack)
     {

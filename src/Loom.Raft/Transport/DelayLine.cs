@@ -2,7 +2,9 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>A decoded frame on its way from a receiving thread to the transport's owner.</summary>
+/// <summary>
+/// A received and decoded message, ping, pong or chunk, on its way from a receiving thread to the transport's owner.
+/// </summary>
 internal readonly record struct Delivery(FrameKind Kind, ChannelKind Channel, object? Message, long Stamp, int Bytes);
 
 /// <summary>

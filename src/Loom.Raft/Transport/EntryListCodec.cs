@@ -33,7 +33,9 @@ internal static class EntryListCodec
         }
     }
 
-    /// <summary>Writes all of an entry that stands before its body, for a caller that sends the body without copying it.</summary>
+    /// <summary>
+    /// Writes all of an entry that stands before its body, for a caller that sends the body without copying it.
+    /// </summary>
     public static void EncodeHead(WireWriter writer, in Entry entry)
     {
         writer.Int64(entry.Term);

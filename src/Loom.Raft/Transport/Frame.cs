@@ -24,14 +24,19 @@ internal enum ChannelKind : byte
     /// </summary>
     Rpc = 4,
 
-    /// <summary>Connects an observer to its source. The observer dials it, and both sides send on it.</summary>
+    /// <summary>
+    /// Connects an observer to the member that feeds it. The observer dials it, and both sides send on it.
+    /// </summary>
     Observer = 5,
 
     /// <summary>Carries one request of an observer, which dials it for that purpose.</summary>
     ObserverRpc = 6,
 }
 
-/// <summary>Says what the body of a frame holds. The values are sent on the wire, so never renumber them.</summary>
+/// <summary>
+/// Says what the body of a <see cref="Frame"/>, the unit in which bytes are sent on a connection, holds. The values are
+/// sent on the wire, so never renumber them.
+/// </summary>
 internal enum FrameKind : byte
 {
     /// <summary>One consensus message (MessageCodec).</summary>
@@ -46,7 +51,10 @@ internal enum FrameKind : byte
     /// </summary>
     ChunkFirst = 3,
 
-    /// <summary>A further chunk. The body is complete when its total length has arrived.</summary>
+    /// <summary>
+    /// A further piece of a message that is too long for one frame. The message is complete when its total length has
+    /// arrived.
+    /// </summary>
     ChunkNext = 4,
 
     /// <summary>
@@ -107,7 +115,10 @@ internal static class Frame
     /// </summary>
     public const int ChunkHeaderSize = 5;
 
-    /// <summary>The max size of a frame's body, including the header of a chunk.</summary>
+    /// <summary>
+    /// The max bytes in the body of one frame on a connection. A longer message is split into chunks, whose headers
+    /// count too.
+    /// </summary>
     public const int MaxBody = 64 * 1024;
 
     /// <summary>

@@ -26,8 +26,8 @@ internal sealed class FrameReader
         (input, this.keptBytes, this.isChannel) = (new byte[inputBytes], keptBytes, isChannel);
 
     /// <summary>
-    /// Returns a reader for a control or forward channel, where whole frames may pass between chunks (rule P5). Long
-    /// appends are common there, so their arrays are pooled.
+    /// Returns a reader for a connection that carries consensus messages or proposals, where short messages may pass
+    /// between the chunks of a long one (rule P5). Long appends are common there, so their arrays are pooled.
     /// </summary>
     public static FrameReader OfChannel() => new(2 * LongestFrame, keptBytes: 0, isChannel: true);
 
@@ -44,8 +44,8 @@ internal sealed class FrameReader
     public static FrameReader OfObserver() => new(4096, keptBytes: 0, isChannel: false);
 
     /// <summary>
-    /// Returns the buffer for the next read. It moves the unread bytes, so no earlier read into the buffer may be
-    /// pending.
+    /// Returns the buffer for the next read from the socket. It moves the unread bytes, so no earlier read into the
+    /// buffer may be pending.
     /// </summary>
     public Memory<byte> MakeRoom()
     {
@@ -60,7 +60,10 @@ internal sealed class FrameReader
 
     public void Filled(int bytes) => filled += bytes;
 
-    /// <summary>Takes one frame from the buffer, or returns false if more bytes are needed.</summary>
+    /// <summary>
+    /// Takes one frame, which is a whole message or a chunk of a long one, from the received bytes, or returns false if
+    /// more bytes are needed.
+    /// </summary>
     /// <param name="maxBytes">The max size of a message. A longer one is refused before it is buffered.</param>
     /// <param name="message">The message that this frame completes, or null. Its body is valid until the next
     /// call.</param>
@@ -90,7 +93,10 @@ internal sealed class FrameReader
         return true;
     }
 
-    /// <summary>Reads the header of a first chunk, and returns the bytes after it.</summary>
+    /// <summary>
+    /// Starts to assemble a long message from its chunks. It reads the total length and the kind from the first chunk,
+    /// and returns the bytes after that header.
+    /// </summary>
     private ReadOnlySpan<byte> Begin(ReadOnlySpan<byte> chunk, int maxBytes)
     {
         if (announced is not null)

@@ -14,10 +14,11 @@ internal interface IObserverGate
     HelloResponse Admit(PeerHello theirs, X509Certificate2? certificate);
 
     /// <summary>
-    /// Takes over the wire and its socket, and returns at once. If it returns false, the caller still owns them.
+    /// Takes over an admitted observer's connection and its socket in order to feed that observer, and returns at once.
+    /// If it returns false, the caller still owns them.
     /// </summary>
     bool TryServe(ChannelWire wire, PeerHello theirs);
 
-    /// <summary>Responds to one request, on the caller's thread.</summary>
+    /// <summary>Responds to one RPC request of an observer, on the caller's thread.</summary>
     void Respond(BulkConnection connection);
 }

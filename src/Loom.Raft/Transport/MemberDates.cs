@@ -21,7 +21,8 @@ internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
     public const long StepDelay = 60_000_000_000;
 
     /// <summary>
-    /// The max distance between the two middle dates, in ticks, if there is no date so far to choose between them.
+    /// The max distance in ticks between the two median dates among the members' wall clocks, if no date is agreed so
+    /// far that could decide between them.
     /// </summary>
     private const long WidestGap = 5 * TimeSpan.TicksPerMinute;
 
@@ -52,8 +53,8 @@ internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
     }
 
     /// <summary>
-    /// Adopts this machine's own date while no other member is heard. Only a member that is a quorum by itself calls
-    /// it. Any other member keeps the date so far.
+    /// Adopts this machine's own wall-clock date as the cluster's agreed date while no other member is heard. Only a
+    /// member that is a quorum by itself calls it. Any other member keeps the date so far.
     /// </summary>
     public void TickAlone(long now)
     {

@@ -2,7 +2,10 @@ using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>Turns a consensus <see cref="Message"/> into the body of a frame, and back. The frame has the version and the checksum.</summary>
+/// <summary>
+/// Turns a consensus <see cref="Message"/> into the body of a frame, and back. The frame has the version and the
+/// checksum.
+/// </summary>
 /// <remarks>
 /// <code>
 /// kind u8 | from u64 | to u64 | term i64 | the fields of the kind, in the order in which Encode writes them
@@ -15,7 +18,9 @@ internal static class MessageCodec
     /// <summary>The size of the largest message without entries, a periodic heartbeat.</summary>
     private const int MaxFixedSize = 1 + (3 * 8) + (7 * 8) + 1 + (2 * 8);
 
-    /// <summary>The first byte of a message. Never renumber, because members of two versions talk during an upgrade.</summary>
+    /// <summary>
+    /// The first byte of a message. Never renumber, because members of two versions talk during an upgrade.
+    /// </summary>
     private enum Kind : byte
     {
         PreVoteRequest = 1,
@@ -39,7 +44,9 @@ internal static class MessageCodec
         ReadLeaseRelease = 19,
     }
 
-    /// <summary>Returns an upper bound of the encoded size in bytes, which a channel counts against its queue limit (rule P5).</summary>
+    /// <summary>
+    /// Returns an upper bound of the encoded size in bytes, which a channel counts against its queue limit (rule P5).
+    /// </summary>
     public static int MaxSizeOf(Message message) =>
         message is AppendRequest append ? MaxFixedSize + EntryListCodec.SizeOf(append.Entries) : MaxFixedSize;
 
@@ -353,7 +360,10 @@ internal static class MessageCodec
         }
     }
 
-    /// <summary>Refuses a promise that is longer than any read lease, because it would keep this member from voting.</summary>
+    /// <summary>
+    /// Returns the decoded duration of a promise to elect no other leader. It throws if that is negative or longer than
+    /// any read lease, because such a promise would keep this member from voting.
+    /// </summary>
     private static long PromiseDuration(long nanoseconds) =>
         nanoseconds >= 0 && nanoseconds <= Model.ClusterSettings.LongestReadLease.Ticks * 100
             ? nanoseconds

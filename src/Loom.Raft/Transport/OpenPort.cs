@@ -10,7 +10,8 @@ namespace Loom.Raft.Transport;
 internal static class OpenPort
 {
     /// <summary>
-    /// Returns the warning, or null if the port checks certificates or only this machine can reach it.
+    /// Returns a warning that any program can pose as a member on this peer port, or null if the port checks
+    /// certificates or only this machine can reach it.
     /// </summary>
     /// <param name="address">The address as it was configured.</param>
     /// <param name="bound">The IP address on which the port listens.</param>

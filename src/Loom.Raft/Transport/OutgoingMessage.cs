@@ -1,15 +1,18 @@
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// A message that is turned into frames one at a time, so that a hundred connections need not each hold a copy of a
-/// large entry.
+/// A message that is encoded for sending one piece (<see cref="Frame"/>) at a time, so that a hundred connections need
+/// not each hold a copy of a large entry.
 /// </summary>
 internal sealed class OutgoingMessage(FrameKind kind, IReadOnlyList<ReadOnlyMemory<byte>> parts)
 {
     private int part;
     private int offset;
 
-    /// <summary>Appends the message's next frame to the writer. Returns true if that was its last frame.</summary>
+    /// <summary>
+    /// Appends the message's next piece to the writer, as one <see cref="Frame"/>. Returns true if that was its last
+    /// piece.
+    /// </summary>
     public bool AppendFrame(WireWriter writer)
     {
         int start = writer.Length;

@@ -72,7 +72,10 @@ internal sealed class Peer : IDisposable
         forward.Start();
     }
 
-    /// <summary>Delivers a received message, ping, pong or chunk. A receiving thread calls it for each frame.</summary>
+    /// <summary>
+    /// Delivers a received message, ping, pong or chunk from this peer to the transport's owner, after the simulated
+    /// delay if there is one. A receiving thread calls it for each frame.
+    /// </summary>
     public void Arrived(Delivery delivery)
     {
         if (delay is null)
@@ -85,7 +88,9 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>Reports that a receiving thread has delivered all that had arrived.</summary>
+    /// <summary>
+    /// Tells the transport's owner that a receiving thread has delivered all messages that had arrived from this peer.
+    /// </summary>
     public void Settled()
     {
         if (delay is null)

@@ -12,7 +12,10 @@ internal sealed class PeerDialErrors
     /// <summary>The current errors as one text. It is empty if nothing is wrong, or nothing is known yet.</summary>
     public string Text => text;
 
-    /// <summary>Records an error. Returns false if the last attempt at the same URLs had the same error.</summary>
+    /// <summary>
+    /// Records why an attempt to connect to the peer has failed, at its alternative URLs if
+    /// <paramref name="isElsewhere"/> is true. Returns false if the last attempt at the same URLs had the same error.
+    /// </summary>
     public bool IsNews(bool isElsewhere, string trouble)
     {
         int place = isElsewhere ? 1 : 0;

@@ -50,7 +50,7 @@ internal sealed class PeerHealth(long pingInterval)
         }
     }
 
-    /// <summary>Records the round trip and the clock reading of a pong.</summary>
+    /// <summary>Records the round trip and the clock reading from a peer's response to a ping.</summary>
     /// <param name="pong">The pong. Its echo must not be later than <paramref name="now"/>.</param>
     /// <param name="now">The local monotonic time, in nanoseconds.</param>
     public void PongArrived(Pong pong, long now)

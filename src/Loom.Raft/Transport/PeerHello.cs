@@ -72,8 +72,9 @@ internal sealed record PeerHello
     public ulong PinnedForYou { get; init; }
 
     /// <summary>
-    /// The initial members. Before the sender has formed, they are those of its proposal, or else of its list.
-    /// Afterwards they are those at the base of its log. If that base is record 0, the voters have their incarnations.
+    /// The initial members. Before the sender has formed, they are those of the initial configuration that it proposes,
+    /// or else those that its options list. Afterwards they are those at the base of its log. If that base is record 0,
+    /// the voters have their incarnations, which identify their data directories.
     /// </summary>
     public IReadOnlyList<Member> Initial { get; init; } = [];
 
@@ -132,8 +133,8 @@ internal sealed record PeerHello
     public IReadOnlyList<EarlierCluster> Replaced { get; init; } = [];
 
     /// <summary>
-    /// Returns an empty hello, for the response to a caller that does not belong to the cluster. With the token's hash,
-    /// the ids and the incarnations of a real hello, that caller could pose as a member.
+    /// Returns an empty handshake message, for the response to a caller that does not belong to the cluster. With the
+    /// token's hash, the ids and the incarnations of a real hello, that caller could pose as a member.
     /// </summary>
     public static PeerHello Untold(ChannelKind channel) => new() { Channel = channel };
 
@@ -172,7 +173,10 @@ internal sealed record PeerHello
         });
     }
 
-    /// <summary>Decodes a hello. It does not set <see cref="Speaks"/>, which comes from the frame.</summary>
+    /// <summary>
+    /// Decodes a handshake message. It does not set the protocol versions (<see cref="Speaks"/>), which come from the
+    /// header of the enclosing frame.
+    /// </summary>
     /// <exception cref="WireException">The bytes are not a valid hello of this version.</exception>
     public static PeerHello Decode(ref WireReader reader)
     {

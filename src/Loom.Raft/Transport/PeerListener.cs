@@ -143,7 +143,8 @@ internal sealed class PeerListener : IDisposable
     }
 
     /// <summary>
-    /// Performs the handshake. Whatever a stranger's bytes cause here ends only that stranger's connection.
+    /// Performs the handshake with a caller that has connected to the peer port. Whatever a stranger's bytes cause here
+    /// ends only that stranger's connection.
     /// </summary>
     /// <returns>
     /// The peer and its hello, or null if the connection was refused or the peer is unknown. For an observer, the peer

@@ -56,7 +56,7 @@ internal sealed class PeerTransport : IDisposable
         }
     }
 
-    /// <summary>The current peers.</summary>
+    /// <summary>The id, name, datacenter and addresses of each peer that the transport currently connects to.</summary>
     public IEnumerable<PeerTarget> Targets => peers.Select(peer => peer.Target);
 
     /// <summary>Dials the member from which this one fetches a snapshot.</summary>

@@ -46,7 +46,8 @@ internal sealed class PolledConnection : IDisposable
         outgoing.Enqueue(new OutgoingMessage(kind, parts));
 
     /// <summary>
-    /// Writes about one full frame of the queued messages and no more, so that the other connections get their turn.
+    /// Writes about 64 KiB (one full frame) of the queued messages to the socket and no more, so that the other
+    /// connections are served too.
     /// </summary>
     /// <param name="scratch">A buffer, which this call overwrites.</param>
     public void Flush(WireWriter scratch)
@@ -67,8 +68,8 @@ internal sealed class PolledConnection : IDisposable
     }
 
     /// <summary>
-    /// Processes at most one frame. Returns the message that it completes, or null if there is none yet. The body is
-    /// valid until the next call.
+    /// Processes at most one received frame, which is a whole message or a chunk of a long one. Returns the message
+    /// that it completes, or null if there is none yet. The body is valid until the next call.
     /// </summary>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body)? Receive(int mostBytes)
     {

@@ -52,7 +52,9 @@ internal sealed class PolledStream : ForwardOnlyStream
         return new(pending.Value.Done.Task);
     }
 
-    /// <summary>Completes the pending read, if the socket now has bytes or has ended.</summary>
+    /// <summary>
+    /// Completes the asynchronous read that is waiting for bytes, if the socket now has bytes or has ended.
+    /// </summary>
     public void Resume()
     {
         if (pending is var (buffer, done) && Receive(buffer.Span) is { } read)

@@ -101,7 +101,9 @@ internal sealed class SendingChannel : IDisposable
         return waits;
     }
 
-    /// <summary>Sends the queued messages, or wakes the channel's thread to send them.</summary>
+    /// <summary>
+    /// Sends the messages that were queued for the peer without blocking, or wakes the channel's thread to send them.
+    /// </summary>
     public void Push()
     {
         if (!hasWaiting)

@@ -98,8 +98,8 @@ internal sealed class AuthorityFolder : IDisposable
     }
 
     /// <summary>
-    /// Extends each CA that would expire before a certificate that it signs now. Its name and key stay, so the old and
-    /// the new certificate of the CA vouch for the same holders.
+    /// Extends each CA that would expire before a certificate with this validity that it signs now. The CA's name and
+    /// key stay, so its old and its new certificate vouch for the same members and clients.
     /// </summary>
     /// <returns>Whether one was extended.</returns>
     public bool Extend(TimeSpan validity)

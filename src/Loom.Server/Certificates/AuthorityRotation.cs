@@ -17,13 +17,22 @@ internal sealed class AuthorityRotation(string path)
 {
     private static readonly string[] Authorities = [Ca, PeerCa];
 
-    /// <summary>Whether a new CA exists that has not yet issued certificates to all holders.</summary>
+    /// <summary>
+    /// Whether a rotation of the CAs is under way: a new CA exists that has not yet issued certificates to all members
+    /// and clients.
+    /// </summary>
     public bool IsPending => Authorities.Any(Waits);
 
-    /// <summary>Whether a rotation is pending and its first step, <see cref="Trust"/>, is complete.</summary>
+    /// <summary>
+    /// Whether a rotation of the CAs is under way and its first step, <see cref="Trust"/>, is complete, so that the CA
+    /// files list the new CAs.
+    /// </summary>
     public bool IsTrusted => IsPending && Authorities.Where(Waits).All(ca => Read(ca).Contains(Read(Next(ca))[0]));
 
-    /// <summary>Makes new CAs, and adds them to every CA file.</summary>
+    /// <summary>
+    /// Runs the first step of a rotation: it creates new CAs, and adds them to the trusted CAs of every member and
+    /// client.
+    /// </summary>
     public void Trust(TimeSpan validity)
     {
         foreach (string ca in Authorities.Where(ca => !Waits(ca)))
@@ -39,7 +48,10 @@ internal sealed class AuthorityRotation(string path)
         folder.CopyAuthorities();
     }
 
-    /// <summary>Makes the new CAs the ones that sign, and gives every holder new keys and certificates.</summary>
+    /// <summary>
+    /// Runs the second step of a rotation: it makes the new CAs the ones that sign, and gives every member and client
+    /// new keys and certificates.
+    /// </summary>
     public void Issue(TimeSpan validity)
     {
         string[] waiting = [.. Authorities.Where(Waits)];
@@ -60,7 +72,10 @@ internal sealed class AuthorityRotation(string path)
         }
     }
 
-    /// <summary>Removes all CAs except the signing ones from every CA file.</summary>
+    /// <summary>
+    /// Runs the last step of a rotation: it removes all CAs except the signing ones from the trusted CAs of every
+    /// member and client.
+    /// </summary>
     /// <returns>False if the folder had no other CA.</returns>
     public bool Revoke()
     {

@@ -182,8 +182,8 @@ internal sealed class CommandLineOptions
         }.OverFolder(ContextChoice.Text(parsed.GetValue(certs)));
 
     /// <summary>
-    /// Returns the connection settings that flags, variables and contexts give together, and the name of the context
-    /// that is used, if any.
+    /// Returns the connection settings that flags, environment variables and saved contexts (<c>loom context</c>) give
+    /// together, and the name of the context that is used, if any.
     /// </summary>
     public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
         ContextChoice.Resolve(Flags(parsed), parsed.GetValue(named), context.Environment);

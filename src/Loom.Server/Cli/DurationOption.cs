@@ -12,7 +12,7 @@ internal sealed class DurationOption : Option<string?>
     /// <summary>The max whole number of days that a .NET timer accepts.</summary>
     private static readonly TimeSpan TimerLimit = TimeSpan.FromDays(24);
 
-    /// <summary>Creates the option.</summary>
+    /// <summary>Creates a command-line option whose value is a duration.</summary>
     /// <param name="name">The option's name, with its dashes.</param>
     /// <param name="help">The option's description in the help.</param>
     /// <param name="usual">The default as a user would write it, or null if there is none.</param>

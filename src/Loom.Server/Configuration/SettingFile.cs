@@ -15,7 +15,9 @@ internal static class SettingFile
     private const string ClientSection = "client-transport-security";
     private const string PeerSection = "peer-transport-security";
 
-    /// <summary>Returns each setting of the file as the name of its flag and its value as text.</summary>
+    /// <summary>
+    /// Returns each setting in the file of <c>--config-file</c> as the name of its flag and its value as text.
+    /// </summary>
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
     public static IEnumerable<(string Name, string Text)> Read(string path, Func<string, string> readFile)
     {

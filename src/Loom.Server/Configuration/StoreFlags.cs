@@ -4,7 +4,8 @@ using Loom.Store.Model;
 namespace Loom.Server.Configuration;
 
 /// <summary>
-/// Derives flags from the rows of <see cref="StoreOptionTable"/>. The type of an option decides how its flag is parsed.
+/// Derives the flags of <c>loom serve</c> that set the store's options from the rows of <see cref="StoreOptionTable"/>.
+/// The type of an option decides how its flag is parsed.
 /// </summary>
 internal static class StoreFlags
 {

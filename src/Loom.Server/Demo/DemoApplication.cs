@@ -62,8 +62,8 @@ internal sealed class DemoApplication : IAsyncDisposable
     public ValueTask DisposeAsync() => client.DisposeAsync();
 
     /// <summary>
-    /// Repeats a step until it is cancelled. It pauses between steps, so that two cores can carry six nodes and three
-    /// applications.
+    /// Calls <paramref name="step"/>, one action of the demo's application, again and again until the token is
+    /// cancelled. It pauses between the calls, so that two cores can carry six nodes and three applications.
     /// </summary>
     private async Task LoopAsync(
         Random random,

@@ -64,7 +64,8 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
     }
 
     /// <summary>
-    /// Waits up to 30 s until every replica has applied what any of them has, and returns that revision.
+    /// Waits up to 30 s until every replica has reached <paramref name="target"/> and the newest revision that any of
+    /// them has, and returns that revision. A timeout is added to <paramref name="findings"/>.
     /// </summary>
     private async Task<long> CatchUpAsync(long target, List<string> findings, CancellationToken token)
     {

@@ -39,8 +39,8 @@ internal sealed class DemoLedger
         (Interlocked.Read(ref checkedReads), Interlocked.Read(ref staleReads));
 
     /// <summary>
-    /// The first write of the last transaction that was acknowledged in any datacenter, or null. No job deletes the key
-    /// of such a write.
+    /// The first put of the demo's last acknowledged transaction, from any datacenter, or null if there was none. No
+    /// job deletes the key of such a put.
     /// </summary>
     public AcknowledgedWrite? Newest
     {
@@ -86,8 +86,8 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// Returns the longest time in ms that a write outside one datacenter has taken since the last call, and resets the
-    /// times.
+    /// Returns the longest time in ms that a write of the demo has taken since the last call, in any datacenter other
+    /// than <paramref name="except"/>, and resets the times.
     /// </summary>
     public double TakeSlowest(string except)
     {
@@ -118,8 +118,9 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// Excludes the time until the next response from the longest pause. Call it when the traffic stops on purpose, as
-    /// with the pause key, because that is no pause of the cluster.
+    /// Keeps the time until the next acknowledged write out of the longest pause between writes, which the demo
+    /// reports. Call it when the traffic stops on purpose, as with the pause key, because that is no pause of the
+    /// cluster.
     /// </summary>
     public void ForgetPause()
     {
@@ -130,8 +131,8 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// Counts the time since the last acknowledgement as a pause too, so that a cluster that never responds again does
-    /// not look good.
+    /// Counts the time since the last acknowledged write towards the longest pause that the demo reports, so that a
+    /// cluster that never responds again does not look good.
     /// </summary>
     public void CloseLastPause()
     {

@@ -14,7 +14,8 @@ internal sealed record ReadTime(string Datacenter, double Without, double With);
 internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
 {
     /// <summary>
-    /// The time before reads are counted, because a member gets its lease only after a few heartbeats.
+    /// How long the demo reads before it times the reads, because a member gets its read lease only after a few
+    /// heartbeats.
     /// </summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromMilliseconds(700);
 

@@ -29,8 +29,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     private volatile bool quit;
 
     /// <summary>
-    /// Runs the timeline to its end, or until the user presses the quit key, and then audits. Cancellation abandons the
-    /// run without an audit.
+    /// Runs the demo's script of traffic and failures to its end, or until the user presses the quit key, and then
+    /// checks that no acknowledged write was lost. Cancellation abandons the demo without that audit.
     /// </summary>
     public async Task<DemoResult> RunAsync(CancellationToken token)
     {

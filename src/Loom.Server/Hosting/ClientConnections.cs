@@ -32,7 +32,10 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
 
     public int Unfinished => unfinished.Count;
 
-    /// <summary>Takes a slot for a connection that was just accepted.</summary>
+    /// <summary>
+    /// Counts a client connection that was just accepted from this address, if the limits on connections allow one
+    /// more.
+    /// </summary>
     /// <returns>False if there is no slot for its machine. The caller must then close the connection.</returns>
     public bool TryEnter(IPAddress? from)
     {
@@ -66,7 +69,9 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         return false;
     }
 
-    /// <summary>Frees the slot of a connection that has been closed.</summary>
+    /// <summary>
+    /// Stops counting a client connection from this address towards the limits, because it has been closed.
+    /// </summary>
     public void Leave(IPAddress? from)
     {
         IPAddress network = UnfinishedHandshakes<ConnectionContext>.NetworkOf(from);
@@ -81,8 +86,8 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
     }
 
     /// <summary>
-    /// Notes that a connection has started its handshake. This may close another connection whose handshake is
-    /// unfinished.
+    /// Notes that a client connection has started its handshake (TLS, or its first bytes). Unfinished handshakes are
+    /// limited, so this may close another connection that has not finished its own.
     /// </summary>
     public void Begin(ConnectionContext connection)
     {
@@ -96,7 +101,10 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         Close(evicted);
     }
 
-    /// <summary>Notes that a connection has finished its handshake, or has been closed.</summary>
+    /// <summary>
+    /// Stops counting a client connection towards the limit on unfinished handshakes, because it has finished its
+    /// handshake or has been closed.
+    /// </summary>
     /// <returns>False if the connection was already finished, or was evicted.</returns>
     public bool Finish(ConnectionContext connection) =>
         unfinished.Remove(connection.Features.Get<LinkedListNode<UnfinishedHandshakes<ConnectionContext>.Entry>>()!);

@@ -32,8 +32,8 @@ internal sealed class IdleCollection(TimeSpan electionTimeout)
     }
 
     /// <summary>
-    /// Records one more second, and returns whether to collect now: the node is idle, has allocated enough since the
-    /// last collection, and has a heap that is small enough.
+    /// Returns whether to run a garbage collection now: the node is idle, has allocated enough since the last
+    /// collection, and has a heap that is small enough. Each call counts as one more second.
     /// </summary>
     /// <param name="allocated">The bytes allocated since the process started.</param>
     /// <param name="heap">The bytes that a collection may have to move.</param>

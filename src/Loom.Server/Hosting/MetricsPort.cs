@@ -21,8 +21,8 @@ internal static class MetricsPort
         };
 
     /// <summary>
-    /// Responds with 404 if a marked connection asks for a path that is not served there, and passes all other requests
-    /// on.
+    /// Responds with 404 if a request at an address of <c>--listen-metrics-urls</c> asks for a path that is not served
+    /// there, and passes all other requests on.
     /// </summary>
     public static Task RunAsync(HttpContext context, RequestDelegate next)
     {

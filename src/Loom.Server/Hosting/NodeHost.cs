@@ -30,8 +30,8 @@ internal sealed class NodeHost
     private static readonly TimeSpan StopLimit = TimeSpan.FromMilliseconds(4700);
 
     /// <summary>
-    /// The part of <see cref="StopLimit"/> that the handover and the drain must leave for closing the store. The
-    /// store's own deadline is shorter than this.
+    /// The part of a stop's time (<see cref="StopLimit"/>) that is reserved for closing the store, after leadership was
+    /// handed over and the running calls were drained. The store's own deadline is shorter than this.
     /// </summary>
     private static readonly TimeSpan StoreShare = TimeSpan.FromMilliseconds(2800);
     private static readonly TimeSpan HandOverLimit = TimeSpan.FromMilliseconds(900);
@@ -42,7 +42,7 @@ internal sealed class NodeHost
     private readonly TextWriter output;
     private readonly ServiceManager systemd;
 
-    /// <summary>The clock that times the steps of a stop.</summary>
+    /// <summary>The clock that times the steps of the node's shutdown.</summary>
     private readonly TimeProvider time;
 
     public NodeHost(

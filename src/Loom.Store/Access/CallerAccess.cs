@@ -33,7 +33,9 @@ internal sealed class CallerAccess
     // (rule A3).
     private KnownToken? known;
 
-    /// <summary>Creates the access of the embedding process itself.</summary>
+    /// <summary>
+    /// Creates the access to a replica for the application that embeds it, whose calls are not checked.
+    /// </summary>
     public CallerAccess(StoreReplica replica)
         : this(replica, new PasswordHashes(replica.Options.PasswordCost), null) { }
 
@@ -45,8 +47,8 @@ internal sealed class CallerAccess
     }
 
     /// <summary>
-    /// The session and number that a client has given this caller's one write, or null if the member numbers the
-    /// writes.
+    /// The session id and sequence number that a remote client has given its write, so that a retry is applied only
+    /// once. It is null if this member numbers the writes itself.
     /// </summary>
     private ClientWrite? Write { get; init; }
 
@@ -78,10 +80,15 @@ internal sealed class CallerAccess
     /// </remarks>
     public PublishedAuth Auth => Replica.Machine.Current.Auth;
 
-    /// <summary>Returns the access of another identity to the same replica.</summary>
+    /// <summary>
+    /// Returns an object through which another caller uses the same replica, with that caller's own rights.
+    /// </summary>
     public CallerAccess As(LoomIdentity caller) => new(Replica, Passwords, caller);
 
-    /// <summary>Returns the access of the same identity, for one write in the session of a client.</summary>
+    /// <summary>
+    /// Returns a copy of this object for one write that a remote client has numbered itself, so that a retry of the
+    /// write is applied only once.
+    /// </summary>
     public CallerAccess For(ClientWrite write) => new(Replica, Passwords, identity) { Write = write };
 
     /// <summary>

@@ -44,8 +44,8 @@ internal sealed class CallerWatches(CallerAccess access)
     }
 
     /// <summary>
-    /// Throws unless the caller's identity may read a range. All watches of a stream must belong to the user of the
-    /// first one.
+    /// Throws unless the caller may read a range, and is still the user who started the stream's first watch. All
+    /// watches of one stream must belong to the same user.
     /// </summary>
     private void RequireReader(AuthState auth, KeyRange range)
     {

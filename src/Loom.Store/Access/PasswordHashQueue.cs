@@ -34,7 +34,8 @@ internal sealed class PasswordHashQueue(int places, int mostWaiting)
     }
 
     /// <summary>
-    /// Completes when the caller may compute a hash. The caller must call <see cref="Leave"/> afterwards.
+    /// Waits in the line of <paramref name="origin"/>, such as a network address, until the caller may hash a password.
+    /// The caller must call <see cref="Leave"/> afterwards.
     /// </summary>
     /// <exception cref="LoomException">Overloaded, if the queue is full.</exception>
     public async ValueTask EnterAsync(string origin, CancellationToken cancellationToken)

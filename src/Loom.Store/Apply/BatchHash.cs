@@ -20,7 +20,10 @@ internal sealed class BatchHash
 
     public void Begin() => hash.Reset();
 
-    /// <summary>Adds a record by its mark, whose hash covers the record and its revision.</summary>
+    /// <summary>
+    /// Adds a record that the log entry has written to the entry's hash. It takes the record's own hash from
+    /// <paramref name="mark"/>, which covers the record and its revision.
+    /// </summary>
     public void Add(in RecordMark mark)
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];

@@ -16,7 +16,8 @@ internal static class GroupApplication
     public delegate ApplyResult ApplyOne(in CommittedEntry entry, Command? command);
 
     /// <summary>
-    /// Applies the transactions of a group in order. <paramref name="revision"/> is the store's revision before them.
+    /// Applies several transactions that share one log entry in order, until one does not succeed.
+    /// <paramref name="revision"/> is the store's revision before them.
     /// </summary>
     /// <returns>The result of the first transaction, if that does not succeed. Otherwise a success with the last
     /// revision, whose <see cref="Outcome.Extra"/> is the number of applied transactions.</returns>

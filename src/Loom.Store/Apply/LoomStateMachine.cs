@@ -38,8 +38,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private int closed;
 
     /// <summary>
-    /// Creates a machine whose records are opened later, by <see cref="Open"/>. Only then is the directory known to
-    /// belong to this node alone.
+    /// Creates a state machine whose stored records are opened later, by <see cref="Open"/>. Only then is the directory
+    /// known to belong to this node alone.
     /// </summary>
     public LoomStateMachine(KeyIndex index, IRecordDirectory directory, WatchLimits? watchLimits = null)
     {
@@ -60,8 +60,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         : this(index, () => records) { }
 
     /// <summary>
-    /// The current generation of the state. A reader must take it once and keep to it, because a snapshot may replace
-    /// it at any time. Its records are then closed.
+    /// The current key index with its records. A reader must take this object once and keep to it, because a snapshot
+    /// from another member may replace it at any time. Its records are then closed.
     /// </summary>
     public StateGeneration Current => Volatile.Read(ref applied).Generation;
 
@@ -79,8 +79,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         };
 
     /// <summary>
-    /// The state for readers of keys and leases. It is <see cref="Serving"/>, but also throws during an import
-    /// (rule I1).
+    /// The state for readers of keys and leases. It is <see cref="Serving"/>, but also throws while data is being
+    /// imported from etcd (rule I1).
     /// </summary>
     public StateGeneration ServingKeys => Serving is { Import: null } whole ? whole : throw NodeErrors.Importing();
 
@@ -107,8 +107,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public RevisionWaiters Waiters { get; } = new();
 
     /// <summary>
-    /// The history of revisions that this replica follows. It is ended before a reader can see the state of the next
-    /// history.
+    /// Identifies the sequence of revisions that this replica follows. A cluster that is restored from a backup has
+    /// another such sequence. The old one is ended before a reader can see a state of the new one.
     /// </summary>
     public StoreHistory History => history;
 
@@ -134,7 +134,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public bool ObservesMembers => Audit is not null;
 
     /// <summary>
-    /// Notes that the next snapshot to be installed belongs to another history, for example after a restore (rule H3).
+    /// Notes that the next snapshot to be installed does not continue this replica's revisions, for example because the
+    /// cluster was restored from a backup (rule H3). <paramref name="why"/> describes that cause.
     /// </summary>
     public void EndHistoryAtSwitch(string why) => historyEndsFor = why;
 
@@ -439,7 +440,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    /// <summary>Closes the machine, for code that drives it without a node.</summary>
+    /// <summary>Closes the state machine's records, for code that uses the state machine without a Raft node.</summary>
     public void Dispose() => Close();
 
     private void EnterNextHistory(AppliedState next, string why)
@@ -457,7 +458,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         historyEndsFor = null;
     }
 
-    /// <summary>Makes a state the current one, and tells trimming, waiting readers and watches.</summary>
+    /// <summary>
+    /// Makes <paramref name="next"/> the current state, and tells the background compaction, the readers that wait for
+    /// a revision, and the watches.
+    /// </summary>
     private void Hold(AppliedState next)
     {
         Volatile.Write(ref applied, next);

@@ -15,9 +15,9 @@ namespace Loom.Store.Apply;
 internal sealed class StateTrimming
 {
     /// <summary>
-    /// The max age of a capture. After ten minutes the next entry ends it, and its reader gets an error. The member's
-    /// own clock measures that, because cluster time jumps with the first entry after a pause and while a member
-    /// catches up.
+    /// How long a snapshot or backup that is being read may hold up compaction. After ten minutes the next entry ends
+    /// it, and its reader gets an error. The member's own clock measures that, because cluster time jumps with the
+    /// first entry after a pause and while a member catches up.
     /// </summary>
     public const long CaptureLimitNanoseconds = 600_000_000_000;
 
@@ -29,7 +29,7 @@ internal sealed class StateTrimming
     private Compaction compaction;
     private GenerationOwner owner;
 
-    /// <summary>Creates the trimming for a state.</summary>
+    /// <summary>Creates the object that frees the compacted versions of a state, step by step.</summary>
     /// <param name="writer">The applier's lock.</param>
     /// <param name="state">The initial state.</param>
     public StateTrimming(FairLock writer, StateGeneration state)
@@ -45,13 +45,22 @@ internal sealed class StateTrimming
     /// </summary>
     public Action? MayGoOn { get; set; }
 
-    /// <summary>Returns the monotonic time in nanoseconds, by which captures age. By default they never age.</summary>
+    /// <summary>
+    /// Returns the monotonic time in nanoseconds, which measures how long a snapshot has been open for reading. By
+    /// default the time stands still, so no snapshot becomes too old.
+    /// </summary>
     public Func<long> Now { get; set; } = static () => 0;
 
-    /// <summary>The revision of the last compaction that is fully trimmed. Any thread may read it.</summary>
+    /// <summary>
+    /// The revision of the last compaction whose dropped versions have all been removed from the key index. Any thread
+    /// may read it.
+    /// </summary>
     public long Done => compaction.Done;
 
-    /// <summary>Trims up to <paramref name="budget"/> keys for the newest compaction.</summary>
+    /// <summary>
+    /// Removes the versions that the newest compaction has dropped from up to <paramref name="budget"/> keys of the key
+    /// index.
+    /// </summary>
     /// <returns>True if there is more to do. False if nothing is left or a capture is open, and then
     /// <see cref="MayGoOn"/> signals when to call again.</returns>
     public bool Step(int budget)
@@ -64,14 +73,20 @@ internal sealed class StateTrimming
         }
     }
 
-    /// <summary>Starts to trim for a compaction that has just been published. The applier calls it.</summary>
+    /// <summary>
+    /// Starts to free the versions that a compaction at <paramref name="revision"/> drops. The applier calls it once
+    /// that compaction is visible to readers.
+    /// </summary>
     public void Begin(long revision)
     {
         compaction.Begin(revision);
         MayGoOn?.Invoke();
     }
 
-    /// <summary>Ends the captures that have become too old. The applier calls it after each batch.</summary>
+    /// <summary>
+    /// Ends the snapshots that have been open for reading for too long, because they hold up compaction. The applier
+    /// calls it after each batch of entries.
+    /// </summary>
     public void Advance()
     {
         while (captures is [var oldest, ..] && Now() - oldest.Since >= CaptureLimitNanoseconds)
@@ -87,12 +102,15 @@ internal sealed class StateTrimming
         }
     }
 
-    /// <summary>Pauses trimming until a capture has ended. The applier calls it.</summary>
+    /// <summary>
+    /// Pauses the removal of compacted versions until this snapshot, which may still read them, has been closed or
+    /// ended. The applier calls it.
+    /// </summary>
     public void WaitFor(StateSnapshot capture) => captures.Add((capture, Now()));
 
     /// <summary>
-    /// Notes that the reader of a capture has closed it, and resumes trimming if it was the last. Any thread may call
-    /// it.
+    /// Notes that the reader of a snapshot has closed it. If no other snapshot is open, the removal of compacted
+    /// versions resumes. Any thread may call it.
     /// </summary>
     public void GoOnWithout(StateSnapshot capture)
     {
@@ -110,8 +128,8 @@ internal sealed class StateTrimming
     }
 
     /// <summary>
-    /// Ends all captures with a reason for their readers, because the state is being closed or replaced. Any thread may
-    /// call it.
+    /// Ends all snapshots that are open for reading, because the state is being closed or replaced. Their readers get
+    /// an error with the text <paramref name="why"/>. Any thread may call it.
     /// </summary>
     public void EndCaptures(string why)
     {
@@ -123,8 +141,8 @@ internal sealed class StateTrimming
     }
 
     /// <summary>
-    /// Switches to a new state, which has nothing to trim because it holds no compacted version (rule S2). The applier
-    /// calls it.
+    /// Switches to the state that has replaced the old one. That leaves nothing to free, because a new state holds no
+    /// compacted version (rule S2). The applier calls it.
     /// </summary>
     public void Replace(StateGeneration next)
     {

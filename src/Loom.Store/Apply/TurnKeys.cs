@@ -3,19 +3,20 @@ using Loom.Store.Model;
 namespace Loom.Store.Apply;
 
 /// <summary>
-/// The keys and ranges that one place in the <see cref="TurnQueue"/> waits for. It is immutable, so any thread may use
-/// it.
+/// The keys and ranges for which one process is queued in the <see cref="TurnQueue"/>, so that its transaction can run
+/// without conflicts. It is immutable, so any thread may use it.
 /// </summary>
 internal sealed class TurnKeys
 {
     /// <summary>
-    /// The max bytes of keys that are kept. Further keys are left out, so that a full queue takes little memory.
+    /// The max total bytes of the keys that one process may queue for. Further keys are left out, so that a full queue
+    /// takes little memory.
     /// </summary>
     private const int MaxBytes = 512 << 10;
 
     /// <summary>
-    /// The max number of ranges that are kept. Further ones are left out, because each write is compared with each
-    /// range.
+    /// The max number of key ranges that one process may queue for. Further ones are left out, because each write is
+    /// compared with each range.
     /// </summary>
     private const int MaxRanges = 256;
 
@@ -55,7 +56,10 @@ internal sealed class TurnKeys
         (written.IsSingle ? keys.Contains(written) : keys.Any(key => written.Contains(key.Start.Span)))
         || ranges.Exists(read => read.Overlaps(written) || MapKeys.MayDerive(written, read));
 
-    /// <summary>Returns whether the transactions of two places may conflict with each other.</summary>
+    /// <summary>
+    /// Returns whether a transaction on these keys and one on the keys of <paramref name="other"/> may conflict, so
+    /// that one process must wait for the other.
+    /// </summary>
     public bool Meets(TurnKeys other) => IsDisturbedBy(other) || other.IsDisturbedBy(this);
 
     private bool IsDisturbedBy(TurnKeys other) => other.keys.Any(IsDisturbedBy) || other.ranges.Exists(IsDisturbedBy);

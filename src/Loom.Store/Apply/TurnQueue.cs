@@ -15,7 +15,8 @@ namespace Loom.Store.Apply;
 internal sealed class TurnQueue
 {
     /// <summary>
-    /// The max length of the queue. Further processes get no place, and compete as they would without the queue.
+    /// The max number of processes that may queue to change contended keys one after another. Further processes are not
+    /// queued, and compete as they would without the queue.
     /// </summary>
     public const int MaxPlaces = 256;
 
@@ -36,7 +37,8 @@ internal sealed class TurnQueue
     private long Now => Clock();
 
     /// <summary>
-    /// Notes the request of a transaction that the applier has decided. It takes effect at <see cref="Publish"/>.
+    /// Notes the request of a process to join or leave the queue for contended keys, or to renew its place there. The
+    /// request came with a transaction that the applier has decided, and takes effect at <see cref="Publish"/>.
     /// </summary>
     /// <param name="request">The request to join, renew or leave.</param>
     /// <param name="hasSucceeded">Whether the transaction was applied with its conditions holding.</param>
@@ -51,8 +53,8 @@ internal sealed class TurnQueue
     }
 
     /// <summary>
-    /// Carries out the staged requests, after the applier has published its batch. A turn that started earlier would
-    /// not see the writes of the previous turn.
+    /// Carries out the noted requests to join, renew or leave this queue, after the applier has made its batch of
+    /// entries visible. A process that was let through earlier would not see the writes of the process before it.
     /// </summary>
     public void Publish()
     {
@@ -84,7 +86,10 @@ internal sealed class TurnQueue
         places = [.. next];
     }
 
-    /// <summary>Returns whether a process is waiting for one of these keys, or has its turn at them.</summary>
+    /// <summary>
+    /// Returns whether a process is in the queue for one of these keys, either waiting or already allowed to change
+    /// them.
+    /// </summary>
     public bool IsContended(IReadOnlyList<KeyRange> keys)
     {
         Place[] all = places;
@@ -93,8 +98,8 @@ internal sealed class TurnQueue
     }
 
     /// <summary>
-    /// Waits for the conflicting places that are ahead of a ticket. Returns false if the ticket's place must be renewed
-    /// before they have ended.
+    /// Waits until the processes that have queued for conflicting keys ahead of the one with <paramref name="ticket"/>
+    /// have finished. Returns false if that process must first renew its place in the queue.
     /// </summary>
     public async ValueTask<bool> AwaitTurnAsync(long ticket, CancellationToken cancellationToken)
     {
@@ -117,8 +122,9 @@ internal sealed class TurnQueue
     }
 
     /// <summary>
-    /// Tells whether a write should wait for another process's turn. Any thread calls it before it proposes a write,
-    /// and then proposes however the task has ended.
+    /// Tells whether a write should wait, because it would cause a conflict for another process that has queued to
+    /// change the same keys. Any thread calls it before it proposes a write, and then proposes however the task has
+    /// ended.
     /// </summary>
     /// <returns>Null if the write may go at once. Otherwise a task that completes when the first turn that the write
     /// would disturb has ended, or after five seconds. It does not wait for later turns, because there may always be
@@ -179,8 +185,8 @@ internal sealed class TurnQueue
         public void End() => left.TrySetResult();
 
         /// <summary>
-        /// Completes when the place has ended, when the clock reaches <paramref name="until"/>, or when the token is
-        /// cancelled.
+        /// Completes when this process has left the queue or its place there has expired, when the queue's clock
+        /// reaches <paramref name="until"/> (in milliseconds), or when the token is cancelled.
         /// </summary>
         public async Task AwaitEndAsync(long until, CancellationToken cancellationToken)
         {

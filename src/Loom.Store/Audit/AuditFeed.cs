@@ -40,7 +40,10 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
 
     public AuditFiles Files => files;
 
-    /// <summary>The gap that failed writes have left, or null if the last write succeeded.</summary>
+    /// <summary>
+    /// The changes that are missing from the audit feed because writing its files has failed, or null if the last write
+    /// succeeded.
+    /// </summary>
     public AuditLoss? Loss => loss;
 
     /// <summary>
@@ -64,7 +67,10 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         }
     }
 
-    /// <summary>Adds the records of one entry: more than one if it changed many keys.</summary>
+    /// <summary>
+    /// Buffers the audit records for the change that one log entry has made. There is more than one record if the entry
+    /// changed many keys.
+    /// </summary>
     /// <remarks>
     /// If several writes share an entry, <paramref name="write"/> is the number of this one. Each write has its own
     /// range of part numbers.
@@ -109,8 +115,9 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     }
 
     /// <summary>
-    /// Writes a mark when a checkpoint starts at this log index. The mark says that the entries since the last record
-    /// changed nothing. Without it, the next start would take them for a gap.
+    /// Notes in the audit feed that the log entries since its last record, up to <paramref name="index"/>, changed
+    /// nothing. Call it when a checkpoint starts at that index. Without the note, the member would report these entries
+    /// as missing after its next start.
     /// </summary>
     public void Reach(long index)
     {
@@ -139,13 +146,14 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     }
 
     /// <summary>
-    /// Writes the buffered frames to the file, where readers can see them. The applier calls it before it publishes the
-    /// changes, and so before any caller gets its result.
+    /// Writes the buffered audit records to the feed's file, where readers can see them. The applier calls it before it
+    /// publishes the changes, and so before any caller gets its result.
     /// </summary>
     public void Write() => Write(frames.HasRecord || loss is not null ? GapReason.WriteFailed : GapReason.None);
 
     /// <summary>
-    /// Makes the written frames durable. The checkpoint's thread calls it before the checkpoint counts.
+    /// Flushes the audit records that were written so far to the disk. The thread that takes a checkpoint calls it
+    /// before the checkpoint counts.
     /// </summary>
     public void Flush()
     {
@@ -168,7 +176,8 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     }
 
     /// <summary>
-    /// Appends the buffered frames to the files. After a failure it logs an error, and remembers the gap.
+    /// Appends the buffered audit records to the feed's files. After a failure it logs an error, and remembers which
+    /// records are missing.
     /// </summary>
     /// <param name="lostAs">The reason to record if the write fails. It is None if the buffer holds only a mark, whose
     /// loss leaves no gap.</param>

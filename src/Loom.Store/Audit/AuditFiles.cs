@@ -5,7 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// One file of the audit feed: the position of its first frame, its path, and how many of its bytes a reader may read.
+/// One file of the audit feed: the position in the feed at which it starts, its path, and how many of its bytes a
+/// reader may read.
 /// </summary>
 internal readonly record struct AuditSegment(AuditPosition First, string Path, long Length)
 {
@@ -67,7 +68,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
 
     public ulong Cluster { get; private set; }
 
-    /// <summary>The position of the last frame that was written.</summary>
+    /// <summary>The position in the audit feed up to which its files are written.</summary>
     public AuditPosition Last
     {
         get
@@ -82,8 +83,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
     public static FileStream OpenToRead(string path) => new(path, FileMode.Open, FileAccess.Read, Sharing, 64 << 10);
 
     /// <summary>
-    /// Finds the files of a cluster's feed, and the end of the newest. Only the newest file can be torn, because each
-    /// other one was flushed when it became full.
+    /// Finds the audit files that belong to the cluster with this id, and where the intact data of the newest file
+    /// ends. Only that file can be half written, because each other one was flushed when it became full.
     /// </summary>
     public void Open(ulong cluster)
     {
@@ -124,7 +125,10 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         newest = found.Count == 0 ? null : File.OpenHandle(found[^1].Path, FileMode.Open, FileAccess.Write, Sharing);
     }
 
-    /// <summary>Appends frames without flushing them. If it throws, readers see none of them.</summary>
+    /// <summary>
+    /// Appends buffered audit records, which reach up to the position <paramref name="end"/>, to the feed's files
+    /// without flushing. If it throws, readers see none of them.
+    /// </summary>
     public void Append(FrameBuffer frames, AuditPosition end)
     {
         if (mayContinue && segments[^1].Length < segmentBytes)
@@ -147,7 +151,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         }
     }
 
-    /// <summary>Deletes the oldest files that exceed the retention.</summary>
+    /// <summary>Deletes the oldest files of the audit feed while the feed is larger than its retention limit.</summary>
     public void Trim()
     {
         while (totalBytes + (kept?.totalBytes ?? 0) > retentionBytes && segments.Count > 1)
@@ -172,7 +176,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         }
     }
 
-    /// <summary>Makes all frames durable that were appended before the call.</summary>
+    /// <summary>Flushes all audit records that were appended before the call to the disk.</summary>
     public void Flush()
     {
         try
@@ -189,8 +193,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
     }
 
     /// <summary>
-    /// Returns the last file that starts at or before a position, or else the oldest file. It returns null if there is
-    /// no file.
+    /// Returns the audit file from which to read a position of the feed: the last one that starts at or before it, or
+    /// else the oldest. It returns null if there is no file.
     /// </summary>
     public SegmentView? Find(AuditPosition at)
     {
@@ -215,8 +219,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
     }
 
     /// <summary>
-    /// Renames a file whose first frame is bad to <c>.bad</c>, or deletes it if it is empty. The name must be free for
-    /// the replay, but the file may hold later records that no replay brings back.
+    /// Renames an audit file that is damaged from its start to <c>.bad</c>, or deletes it if it is empty. Its name must
+    /// be free for the replay of the Raft log, but it may hold later records that no replay brings back.
     /// </summary>
     private static void PutAside(AuditSegment segment)
     {

@@ -5,8 +5,8 @@ using Loom.Platform;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// Reads one frame of an audit file (docs/contribute/data-files.md). A frame holds a record, or it is a mark without
-/// one.
+/// Decodes one frame, which is the checksummed unit that audit files consist of (docs/contribute/data-files.md). A
+/// frame holds an audit record, or is a mark, which only says how far the feed has come.
 /// </summary>
 /// <remarks>
 /// Each frame also states that the feed has no record between <see cref="Previous"/> and <see cref="At"/>. So if a
@@ -29,7 +29,8 @@ internal readonly struct AuditFrame(byte[] bytes)
     public bool IsMark => bytes.Length == HeaderBytes;
 
     /// <summary>
-    /// Why the frames before this one are missing, if the writer knew about the gap. Otherwise it is None.
+    /// Why audit records are missing just before this point of the feed, if its writer knew about the gap. Otherwise it
+    /// is None.
     /// </summary>
     public GapReason Reason => (GapReason)bytes[9];
 
@@ -48,7 +49,8 @@ internal readonly struct AuditFrame(byte[] bytes)
     }
 
     /// <summary>
-    /// Reads the next frame. Returns null at the end of the file, or if the frame is torn or damaged.
+    /// Reads the next checksummed unit from an audit file. Returns null at the end of the file, or if that unit is half
+    /// written or damaged.
     /// </summary>
     public static AuditFrame? Read(Stream file)
     {
@@ -75,8 +77,8 @@ internal readonly struct AuditFrame(byte[] bytes)
     }
 
     /// <summary>
-    /// Decodes the record in this frame, and keeps only the keys that start with a prefix. The frame must not be a
-    /// mark.
+    /// Decodes these bytes of an audit file into an <c>AuditRecord</c>, with only the keys that start with
+    /// <paramref name="prefix"/>. The bytes must hold a record, so <c>IsMark</c> must be false.
     /// </summary>
     public AuditRecord ToRecord(ulong cluster, ReadOnlySpan<byte> prefix)
     {

@@ -47,10 +47,14 @@ internal sealed class AuditReader
         segment = Position;
     }
 
-    /// <summary>The position up to which everything was read, or reported as a gap.</summary>
+    /// <summary>
+    /// The position in the audit feed up to which this reader has read all records, or reported them as missing.
+    /// </summary>
     public AuditPosition Position { get; private set; } = AuditPosition.Start;
 
-    /// <summary>Whether the last page reached what was then the end of the feed.</summary>
+    /// <summary>
+    /// Whether the last page of records that was read reached what was then the end of the audit feed.
+    /// </summary>
     public bool IsAtEnd { get; private set; }
 
     /// <summary>
@@ -84,7 +88,8 @@ internal sealed class AuditReader
         };
 
     /// <summary>
-    /// Reads the next part of a file, or moves on to the next file. Returns whether the end of the feed is reached.
+    /// Reads the next part of an audit file, or moves on to the next file. Returns whether the end of the audit feed is
+    /// reached.
     /// </summary>
     private bool Read(SegmentView view)
     {
@@ -125,7 +130,8 @@ internal sealed class AuditReader
     }
 
     /// <summary>
-    /// Reads up to one page of frames from a file. Returns false if the rest of the file is damaged or gone.
+    /// Reads the next audit records from a file, up to the size of one page of results. Returns false if the rest of
+    /// the file is damaged or gone.
     /// </summary>
     private bool ReadFrames(SegmentView view)
     {

@@ -7,7 +7,8 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// Encodes frames of the audit feed, and buffers them until they are written. <see cref="AuditFrame"/> decodes them.
+/// Encodes audit records into frames, the checksummed units that audit files consist of, and buffers them until they
+/// are written. <see cref="AuditFrame"/> decodes them.
 /// </summary>
 internal sealed class FrameBuffer
 {
@@ -23,7 +24,7 @@ internal sealed class FrameBuffer
 
     public ReadOnlySpan<byte> Span => writer.Written;
 
-    /// <summary>The position of the first frame in the buffer.</summary>
+    /// <summary>The position in the audit feed at which the buffered records start.</summary>
     public AuditPosition First { get; private set; }
 
     public bool HasRecord { get; private set; }
@@ -37,7 +38,7 @@ internal sealed class FrameBuffer
         (HasRecord, HasAdministrative) = (false, false);
     }
 
-    /// <summary>Adds a frame from another file, unchanged.</summary>
+    /// <summary>Adds an encoded audit record from another audit file to this buffer, unchanged.</summary>
     public void AddCopy(AuditFrame frame)
     {
         First = Length == 0 ? frame.At : First;

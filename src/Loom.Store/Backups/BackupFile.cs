@@ -62,7 +62,8 @@ internal static class BackupFile
     }
 
     /// <summary>
-    /// Reads an inspected backup a second time, writes its chunks into an installation, and completes that.
+    /// Reads a backup that was already verified a second time, and builds the state that it holds in
+    /// <paramref name="installation"/>.
     /// </summary>
     /// <exception cref="RaftException">Corruption: the backup yields no state, or another one than its header
     /// describes.</exception>
@@ -130,7 +131,9 @@ internal static class BackupFile
             cancellationToken
         );
 
-    /// <summary>Reads the first bytes of a file.</summary>
+    /// <summary>
+    /// Reads the first bytes of a file in a storage, to find out whether it is a backup and which key encrypts it.
+    /// </summary>
     /// <returns>Whether the file starts like a backup, and the id of its key if it is encrypted.</returns>
     public static async Task<(bool IsBackup, string? KeyId)> IdentifyAsync(
         GuardedStorage storage,
@@ -243,7 +246,10 @@ internal static class BackupFile
             cancellationToken
         );
 
-    /// <summary>Opens a file, lets <paramref name="read"/> read the archive in it, and closes the file.</summary>
+    /// <summary>
+    /// Opens a backup file, decrypts it if it is encrypted, passes its content to <paramref name="read"/>, and closes
+    /// the file.
+    /// </summary>
     /// <exception cref="RaftException">CannotOpen: the keys do not fit. Corruption: the head is damaged.</exception>
     private static async Task<T> ReadAsync<T>(
         BackupSource source,

@@ -32,7 +32,7 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
     /// <summary>The approximate size of the backup, or 0 if that is unknown.</summary>
     public long ExpectedBytes { get; init; }
 
-    /// <summary>The function that writes the archive to the given stream.</summary>
+    /// <summary>The function that writes the content of the backup to the given stream.</summary>
     public required Func<Stream, Task> Fill { get; init; }
 
     /// <summary>

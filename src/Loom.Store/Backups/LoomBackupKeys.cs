@@ -37,7 +37,7 @@ public sealed class LoomBackupKeys
     /// <summary>The path of the file from which the keys were read.</summary>
     internal string Source { get; }
 
-    /// <summary>The last key of the file, which encrypts new backups.</summary>
+    /// <summary>The last key in the key file, which encrypts new backups, and its id.</summary>
     internal (string Id, byte[] Key) Newest => keys[^1];
 
     /// <summary>Reads the keys from a key file that <see cref="Create"/> or <c>loom backup key</c> has made.</summary>
@@ -99,7 +99,7 @@ public sealed class LoomBackupKeys
         return Load(path);
     }
 
-    /// <summary>Returns the key with this id, or null if the file has no such key.</summary>
+    /// <summary>Returns the encryption key with this id, or null if the key file has no such key.</summary>
     internal byte[]? Find(string id) => keys.Find(key => key.Id == id).Key;
 
     private static LoomBackupKeys Read(string path, Stream file)

@@ -34,7 +34,9 @@ internal sealed class SegmentCipher : IDisposable
     private readonly byte[] nonce = new byte[12];
     private uint number;
 
-    /// <summary>Derives the cipher for one file.</summary>
+    /// <summary>
+    /// Creates the cipher for one backup file, from an encryption key and the salt in that file's header.
+    /// </summary>
     /// <param name="key">A key from a key file. Each backup derives its own key from it.</param>
     /// <param name="head">The first <see cref="HeadBytes"/> bytes of the file.</param>
     public SegmentCipher(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
@@ -50,12 +52,15 @@ internal sealed class SegmentCipher : IDisposable
     public static ReadOnlySpan<byte> Magic => "LMBE"u8;
 
     /// <summary>
-    /// The size of the next segment with its tag, if the segment is full. The first segment is shorter, because the
-    /// scheme's header counts as part of it.
+    /// The max size in bytes of the next encrypted segment of the backup, with its authentication tag. The first
+    /// segment is shorter, because the encryption scheme's header counts as part of it.
     /// </summary>
     public int NextBytes => number == 0 ? SegmentBytes - SchemeHeaderBytes : SegmentBytes;
 
-    /// <summary>Returns the head for a new file, with a random salt and nonce prefix.</summary>
+    /// <summary>
+    /// Returns the header for a new encrypted backup file, with the id of its key, a random salt and a random nonce
+    /// prefix.
+    /// </summary>
     public static byte[] NewHead(string keyId)
     {
         byte[] head = new byte[HeadBytes];
@@ -69,8 +74,8 @@ internal sealed class SegmentCipher : IDisposable
     }
 
     /// <summary>
-    /// Returns the id of the key that a file's head names. It verifies the head's checksum, so that a damaged id is not
-    /// mistaken for the id of another key.
+    /// Returns the id of the encryption key from the header of an encrypted backup. It verifies the header's checksum,
+    /// so that a damaged id is not mistaken for the id of another key.
     /// </summary>
     /// <exception cref="RaftException">Corruption: the head is damaged. CannotOpen: a newer version made the
     /// file.</exception>

@@ -19,7 +19,7 @@ internal sealed class StorageCall
     private readonly string what;
     private readonly TimeSpan timeout;
 
-    /// <summary>Starts the call.</summary>
+    /// <summary>Starts a call into a backup storage on the thread pool.</summary>
     /// <param name="what">Completes the sentence "The storage could not …".</param>
     /// <param name="timeout">The limit of each wait.</param>
     /// <param name="call">Calls the storage with the token that it gets.</param>
@@ -30,14 +30,15 @@ internal sealed class StorageCall
         Completion = Task.Run(() => call(cancellation.Token));
     }
 
-    /// <summary>Completes when the storage returns, which may be never.</summary>
+    /// <summary>Completes when the call into the backup storage returns, which may be never.</summary>
     public Task Completion { get; }
 
-    /// <summary>Waits for the end of the call.</summary>
+    /// <summary>Waits until the call into the backup storage has returned, and abandons it after the timeout.</summary>
     public Task WaitAsync(CancellationToken cancellationToken) => WaitForAsync(Completion, cancellationToken);
 
     /// <summary>
-    /// Waits for a task that only the storage can complete, and abandons the call if that takes too long.
+    /// Waits for <paramref name="progress"/>, a task that only the backup storage can complete, and abandons the call
+    /// into the storage if that takes too long.
     /// </summary>
     /// <exception cref="IOException">The call failed, or made no progress within the timeout.</exception>
     public async Task WaitForAsync(Task progress, CancellationToken cancellationToken)

@@ -6,7 +6,7 @@ namespace Loom.Store.Commands;
 
 /// <summary>
 /// Encodes and decodes the bodies of the commands for users, roles, tokens and the audit feed.
-/// <see cref="CommandWriter"/> has the frame around them.
+/// <see cref="CommandWriter"/> writes the fields that all commands share.
 /// </summary>
 /// <remarks>
 /// <code>

@@ -9,8 +9,8 @@ namespace Loom.Store.Commands;
 internal static class CommandLevel
 {
     /// <summary>
-    /// Returns the level that a command needs. In a test that invents a newer level, a compaction plays the new
-    /// command.
+    /// Returns the feature level that the cluster must have before a command may enter its log. In a test that invents
+    /// a newer level, a compaction stands in for a command of that level.
     /// </summary>
     public static int Of(Command command) =>
         FeatureLevel.Newest == FeatureLevel.Invented && command is CompactCommand

@@ -47,7 +47,7 @@ internal static class CommandWriter
     /// </summary>
     public const int ReadsValuesFlag = 16;
 
-    /// <summary>The number of bytes that a date adds to a payload.</summary>
+    /// <summary>The number of bytes by which an encoded command grows if it carries the date of its proposal.</summary>
     public const int DateBytes = 9;
 
     /// <summary>The max size of the buffer that a thread keeps for its next command.</summary>

@@ -24,11 +24,15 @@ internal sealed record ImportBegin(long Run, ulong Source) : ImportStep(CommandK
 internal sealed record ImportRecords(long Run, long Compacted, IReadOnlyList<ImportedRecord> Records)
     : ImportStep(CommandKind.ImportRecords, Run);
 
-/// <summary>Grants the source's leases, whose TTL counts from this step.</summary>
+/// <summary>
+/// The step of an import from etcd that grants etcd's leases in this store. Their TTL counts from this step.
+/// </summary>
 internal sealed record ImportLeases(long Run, IReadOnlyList<ImportedLease> Leases)
     : ImportStep(CommandKind.ImportLeases, Run);
 
-/// <summary>Adds the source's users and roles, and opens the store for clients.</summary>
+/// <summary>
+/// The last step of an import from etcd. It adds etcd's users and roles, and opens the store for clients.
+/// </summary>
 /// <param name="Run">The id of the run.</param>
 /// <param name="Revision">The source's last revision, which must be the store's revision by now.</param>
 /// <param name="Users">The users and roles as <c>AuthStateCodec</c> writes them, or empty if the source has

@@ -3,7 +3,8 @@ using MessagePack;
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// Encodes and decodes the bodies of the steps of an import. <see cref="CommandWriter"/> has the frame around them.
+/// Encodes and decodes the bodies of the commands that import data from etcd. <see cref="CommandWriter"/> writes the
+/// fields that all commands share.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -15,7 +16,10 @@ namespace Loom.Store.Commands;
 /// </remarks>
 internal static class ImportStepCodec
 {
-    /// <summary>The max number of records or leases in one step. More would block the applier for too long.</summary>
+    /// <summary>
+    /// The max number of records or leases in one command of an import from etcd. More would block the applier for too
+    /// long.
+    /// </summary>
     public const int MaxItems = 16_384;
 
     public static int EstimateBytes(ImportRecords step) =>

@@ -27,7 +27,8 @@ internal sealed class ReadCounter
     private const int Stripes = 64;
 
     /// <summary>
-    /// The distance between two stripes, in counters. That is 128 bytes, because processors fetch cache lines in pairs.
+    /// The distance between the counters of two processor cores, in array elements. That is 128 bytes, because
+    /// processors fetch cache lines in pairs.
     /// </summary>
     private const int Stride = 16;
 

@@ -17,7 +17,8 @@ internal readonly record struct LoadReport(double Seconds, long LocalReads, long
 internal sealed class RecentLoad : IDisposable
 {
     /// <summary>
-    /// The number of samples that are kept. With one every ten seconds, the oldest is 50 to 60 seconds old.
+    /// The number of past readings of the read and write totals that are kept. With one every ten seconds, the oldest
+    /// is 50 to 60 seconds old.
     /// </summary>
     private const int Samples = 6;
 

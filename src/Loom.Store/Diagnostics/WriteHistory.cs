@@ -1,6 +1,6 @@
 namespace Loom.Store.Diagnostics;
 
-/// <summary>The rate and the latency of one member's writes in one step of a chart.</summary>
+/// <summary>The rate and the latency of one member's writes in one time interval of a chart on the dashboard.</summary>
 /// <param name="Rate">The writes per second.</param>
 /// <param name="P99Microseconds">The highest 99th percentile of any sample in the step, or 0 if there was no
 /// write.</param>
@@ -13,7 +13,10 @@ internal readonly record struct WriteStep(double Rate, long P99Microseconds);
 /// </summary>
 internal sealed class WriteHistory : IDisposable
 {
-    /// <summary>The number of steps in a chart. In a chart of one hour, each step has one sample.</summary>
+    /// <summary>
+    /// The number of time intervals into which the dashboard's chart of writes is divided. In a chart of one hour, each
+    /// has one sample of ten seconds.
+    /// </summary>
     public const int Steps = 360;
 
     public static readonly TimeSpan Kept = TimeSpan.FromDays(1);
@@ -43,8 +46,8 @@ internal sealed class WriteHistory : IDisposable
     }
 
     /// <summary>
-    /// Returns the steps of a chart of the latest <paramref name="span"/>, newest first. Steps before the member's
-    /// start are left out.
+    /// Returns the rate and latency of writes for each interval of a chart that covers the latest
+    /// <paramref name="span"/>, newest first. Intervals before the member's start are left out.
     /// </summary>
     public List<WriteStep> Read(TimeSpan span)
     {
@@ -98,7 +101,10 @@ internal sealed class WriteHistory : IDisposable
         }
     }
 
-    /// <summary>Returns a sample of the writes from the end of the newest stored sample until now.</summary>
+    /// <summary>
+    /// Returns the count and the p99 latency of the writes since the newest stored sample. <paramref name="buckets"/>
+    /// is the current histogram of the durations of all writes.
+    /// </summary>
     private Sample Since(List<(long Microseconds, long Count)> buckets)
     {
         long Added((long Microseconds, long Count) bucket) =>
@@ -110,7 +116,7 @@ internal sealed class WriteHistory : IDisposable
         return new Sample(time.GetElapsedTime(opened).TotalSeconds, writes, p99);
     }
 
-    /// <summary>The writes of one interval.</summary>
+    /// <summary>The count and the p99 latency of this member's writes between two measurements.</summary>
     /// <param name="End">The end of the interval, in seconds since the member was opened.</param>
     /// <param name="Writes">The number of writes that ended in the interval.</param>
     /// <param name="P99Microseconds">The 99th percentile of their durations.</param>

@@ -68,7 +68,10 @@ internal sealed class EventJournal(TimeProvider time)
         }
     }
 
-    /// <summary>Returns the events that are not in the file yet, sorted by slot.</summary>
+    /// <summary>
+    /// Returns the events that are not in the journal's file yet. Each comes with its slot, which is its position in
+    /// that file, and they are sorted by it.
+    /// </summary>
     public List<(int Slot, KeptEvent Event)> Unsaved()
     {
         lock (gate)
@@ -78,7 +81,8 @@ internal sealed class EventJournal(TimeProvider time)
     }
 
     /// <summary>
-    /// Notes that an event was written to the file. The slot stays unsaved if it holds a newer event by now.
+    /// Notes that an event was written to the journal's file at the position <paramref name="slot"/>. That position
+    /// still counts as unsaved if a newer event has taken it meanwhile.
     /// </summary>
     public void Saved(int slot, KeptEvent kept)
     {
@@ -110,9 +114,9 @@ internal sealed class EventJournal(TimeProvider time)
     }
 
     /// <summary>
-    /// Returns the slot for a new event. A full journal first evicts an event that is older than a day, and otherwise
-    /// the oldest event of the most frequent id. So a flood of one event cannot push out the one election that explains
-    /// it.
+    /// Returns the position in the journal at which to store a new event. A full journal first evicts an event that is
+    /// older than a day, and otherwise the oldest event of the most frequent id. So a flood of one event cannot push
+    /// out the one election that explains it.
     /// </summary>
     private int SlotFor(KeptEvent kept)
     {

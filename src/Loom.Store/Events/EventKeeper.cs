@@ -137,7 +137,8 @@ internal sealed class EventKeeper : IAsyncDisposable
     }
 
     /// <summary>
-    /// Writes the new events to the file. Events that a failure leaves unsaved are retried at the next poll.
+    /// Writes the member's new events to the journal's file. Events that a failure leaves unsaved are retried at the
+    /// next poll of the member's status.
     /// </summary>
     private void Save() =>
         Try(() =>

@@ -4,9 +4,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// Reads and writes the file <c>events/journal</c>. It consists of slots that are overwritten in place, so it never
-/// needs space for a second copy. It is never flushed, because that would compete with the Raft log for the disk. Only
-/// one thread may use it at a time.
+/// Reads and writes the file <c>events/journal</c>, which keeps a member's notable events across restarts. Each event
+/// has a slot of fixed size that is overwritten in place, so the file never needs space for a second copy. It is never
+/// flushed, because that would compete with the Raft log for the disk. Only one thread may use it at a time.
 /// </summary>
 /// <remarks>
 /// The file has its own folder, because a repeated restore removes folders, but no file that it does not know.
@@ -19,8 +19,8 @@ internal sealed class JournalFile(string dataDirectory) : IDisposable
     public KeptEvent?[] Read() => Read(Open());
 
     /// <summary>
-    /// Returns the events in the file without creating or changing anything, so it suits a directory that this process
-    /// has not locked.
+    /// Returns the events in the journal's file without creating or changing anything, so it suits a data directory
+    /// that this process has not locked.
     /// </summary>
     public KeptEvent?[] Peek()
     {

@@ -40,8 +40,8 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
         };
 
     /// <summary>
-    /// Shortens a text so that it fits into a slot. It also replaces control characters with spaces, because peers
-    /// choose parts of some texts.
+    /// Shortens an event's text so that it fits into the fixed size of an encoded event. It also replaces control
+    /// characters with spaces, because peers choose parts of some texts.
     /// </summary>
     public static string Fit(string text)
     {
@@ -56,7 +56,9 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
         return text.Any(char.IsControl) ? string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c)) : text;
     }
 
-    /// <summary>Decodes one slot. Returns null if the slot is empty, damaged, or of another format.</summary>
+    /// <summary>
+    /// Decodes one event from its 512 bytes. Returns null if they are empty, damaged, or of another format.
+    /// </summary>
     public static KeptEvent? Read(ReadOnlySpan<byte> slot)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(slot) != Crc32C.Continue(0, slot[4..]) || slot[4] != Format)
@@ -77,8 +79,8 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
     }
 
     /// <summary>
-    /// Decodes a sequence of slots. The result has one element for each whole slot, which is null if the slot holds no
-    /// readable event.
+    /// Decodes a sequence of events of 512 bytes each. The result has one element for each whole 512 bytes, which is
+    /// null if they hold no readable event.
     /// </summary>
     public static KeptEvent?[] ReadAll(ReadOnlySpan<byte> slots)
     {

@@ -18,7 +18,10 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
     private string? said;
     private long saidAt;
 
-    /// <summary>Attaches each source to the store if the store can already serve it.</summary>
+    /// <summary>
+    /// Connects each configuration source that reads its values from the store to that store, if the store can already
+    /// serve it.
+    /// </summary>
     /// <returns>The sources that must be attached later, with <see cref="EndAsync"/>.</returns>
     /// <exception cref="LoomException">A value is not text, or the store has failed. The host's start then
     /// fails.</exception>
@@ -41,7 +44,10 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
         return later;
     }
 
-    /// <summary>Attaches the remaining sources one after the other, and retries each until it succeeds.</summary>
+    /// <summary>
+    /// Connects the configuration sources that the store could not serve at the host's start. It takes them one after
+    /// the other, and retries each until it succeeds.
+    /// </summary>
     public async Task EndAsync(IReadOnlyList<StoreConfigurationSource> sources, CancellationToken cancellationToken)
     {
         foreach (StoreConfigurationSource source in sources)

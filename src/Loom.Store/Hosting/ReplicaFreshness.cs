@@ -12,8 +12,8 @@ internal sealed class ReplicaFreshness(ILoomReplica store)
     private const string Unconfirmed = "This replica has not yet confirmed that it has what the cluster has committed.";
 
     /// <summary>
-    /// How long a check waits for a barrier. It is short, because the probes of orchestrators time out after a second
-    /// by default.
+    /// How long a readiness check waits for the confirmation that this replica has caught up. It is short, because the
+    /// probes of orchestrators time out after a second by default.
     /// </summary>
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -22,7 +22,8 @@ internal sealed class ReplicaFreshness(ILoomReplica store)
     private volatile string? problem = Unconfirmed;
 
     /// <summary>
-    /// Discards the last result. Call it when the replica has no leader, because it may then miss any number of writes.
+    /// Discards the last confirmation that this replica has caught up. Call it when the replica has no leader, because
+    /// it may then miss any number of writes.
     /// </summary>
     public void Forget() => problem = Unconfirmed;
 

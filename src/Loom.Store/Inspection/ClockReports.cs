@@ -13,7 +13,8 @@ internal sealed record PauseReport
     public double AgeMilliseconds { get; set; }
 
     /// <summary>
-    /// Returns the report for a pause. It returns null if there was no pause, or if the pause was this member's own.
+    /// Returns the report for a time in which the monotonic clock of another replica stood still. It returns null if
+    /// there was no such pause, or if the pause was this member's own.
     /// </summary>
     public static PauseReport? Of(ClockPause? pause) =>
         pause is { Lost: > 0 } seen

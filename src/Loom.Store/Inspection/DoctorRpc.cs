@@ -13,8 +13,8 @@ internal static class DoctorRpc
     public const string Report = "loom.report";
 
     /// <summary>
-    /// The topic that asks for a complete <see cref="MemberReport"/>. The request comes from
-    /// <see cref="Wait(TimeSpan)"/>.
+    /// The RPC topic that asks a member for its complete <see cref="MemberReport"/>, with the part that only root may
+    /// see. <see cref="Wait(TimeSpan)"/> encodes the request.
     /// </summary>
     public const string RootReport = "loom.report.root";
 

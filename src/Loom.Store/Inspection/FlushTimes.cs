@@ -77,7 +77,7 @@ internal sealed class FlushTimes : IDisposable
 
     public void Dispose() => listener.Dispose();
 
-    /// <summary>Notes a flush that has just ended.</summary>
+    /// <summary>Records the duration of a flush of the Raft log that has just ended.</summary>
     public void Add(double seconds)
     {
         lock (gate)

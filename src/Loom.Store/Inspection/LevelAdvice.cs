@@ -21,8 +21,8 @@ internal static class LevelAdvice
     }
 
     /// <summary>
-    /// Returns a text that names the current and the possible level, and the members whose observers must be upgraded
-    /// first.
+    /// Returns a text that names the cluster's feature level, the higher one that all members support, and the members
+    /// whose observers must be upgraded before a raise.
     /// </summary>
     public static string Describe(int possible, IReadOnlyList<MemberReport> responses)
     {

@@ -68,8 +68,9 @@ internal sealed class LinkProbe(IRaftNode node)
     }
 
     /// <summary>
-    /// Sends the probes, and stores their results in the link's report. Returns the other member's applied index at its
-    /// first response, or 0 if it did not respond.
+    /// Sends a few requests to another member to measure the round trip and the offset of its clock, and stores the
+    /// results in <paramref name="link"/>. Returns that member's applied index at its first response, or 0 if it did
+    /// not respond.
     /// </summary>
     private async Task<long> ProbeAsync(
         MemberId other,

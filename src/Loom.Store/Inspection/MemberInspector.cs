@@ -110,7 +110,10 @@ internal sealed class MemberInspector : IDisposable
         return ReportJson.Write(Report(status) with { Root = root });
     }
 
-    /// <summary>Returns the part of the root report that needs no probe.</summary>
+    /// <summary>
+    /// Returns the part of this member's <see cref="RootReport"/> that needs no test of its disk or its links, such as
+    /// its settings, certificates and damaged records.
+    /// </summary>
     private RootReport Setup()
     {
         LoomOptions inForce = SharedSetting.InForce(node.Configuration, replica.Options);

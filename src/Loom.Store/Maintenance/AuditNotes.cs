@@ -17,7 +17,8 @@ internal sealed class AuditNotes(
 )
 {
     /// <summary>
-    /// The maximum length of the queue. Further notes are dropped, but the member's events still record their actions.
+    /// The maximum number of notes for the audit feed that wait for a retry. Further notes are dropped, but the
+    /// member's events still record their actions.
     /// </summary>
     private const int MostWaiting = 256;
 
@@ -30,7 +31,8 @@ internal sealed class AuditNotes(
     public Task UnderWay { get; private set; } = Task.CompletedTask;
 
     /// <summary>
-    /// Proposes a note, and returns when it is committed or queued for a retry. Any thread may call it.
+    /// Proposes a note for the audit feed about an action that changes no state, such as reading a backup. It returns
+    /// when the note is committed or queued for a retry. Any thread may call it.
     /// </summary>
     public async Task AddAsync(AuditNoteCommand note, CancellationToken cancellationToken)
     {
@@ -51,7 +53,10 @@ internal sealed class AuditNotes(
         }
     }
 
-    /// <summary>Retries the oldest queued note, if there is a leader and no other retry is under way.</summary>
+    /// <summary>
+    /// Proposes the oldest audit note that could not be committed again, if there is a leader and no other retry is
+    /// under way.
+    /// </summary>
     public void Tick(RaftNodeStatus raft, CancellationToken stop)
     {
         AuditNoteCommand? next;

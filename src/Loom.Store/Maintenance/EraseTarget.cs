@@ -15,7 +15,8 @@ internal static class EraseTarget
     public const string DateKey = "loom/erased";
 
     /// <summary>
-    /// Returns the revision to compact at. It walks all live keys in memory, and may read from the disk.
+    /// Returns the revision at which to compact, so that erasing the compacted data leaves none of the deleted values
+    /// in the files. It walks all live keys in memory, and may read from the disk.
     /// </summary>
     /// <param name="state">The state of this replica.</param>
     /// <param name="asked">The revision that the caller has named, or 0 for the current one.</param>
@@ -61,7 +62,10 @@ internal static class EraseTarget
         return false;
     }
 
-    /// <summary>Finds the first map with a record that was written without one of its indexes.</summary>
+    /// <summary>
+    /// A key visitor that finds the first typed map with a record that one of the map's secondary indexes does not
+    /// include yet.
+    /// </summary>
     private struct PendingSearch : IKeyVisitor
     {
         public string? Map { get; private set; }

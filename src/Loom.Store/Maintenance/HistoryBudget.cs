@@ -16,7 +16,10 @@ internal readonly record struct HistoryBudget(long QuotaBytes, long UsedBytes, l
     /// </summary>
     private const double ShareOfFreeQuota = 0.75;
 
-    /// <summary>A step drops this share more than it must, so that the next one does not follow at once.</summary>
+    /// <summary>
+    /// The share by which a compaction that makes room drops more old versions than it must, so that the next one does
+    /// not follow at once.
+    /// </summary>
     private const double StepShare = 0.1;
 
     /// <summary>
@@ -26,7 +29,8 @@ internal readonly record struct HistoryBudget(long QuotaBytes, long UsedBytes, l
     private const double LeastShareOfQuota = 0.01;
 
     /// <summary>
-    /// The bytes by which the history has outgrown its share, with a step's margin. It is 0 if it has not.
+    /// How many bytes of old versions must be dropped because they take more than their share of the quota, with a
+    /// margin so that the next compaction does not follow at once. It is 0 if they are within their share.
     /// </summary>
     public long ExcessBytes =>
         QuotaBytes > 0 && HistoryBytes > AllowedBytes ? Worthwhile(HistoryBytes - AllowedBytes) : 0;
@@ -35,7 +39,7 @@ internal readonly record struct HistoryBudget(long QuotaBytes, long UsedBytes, l
 
     /// <summary>
     /// Returns how many old versions must be dropped so that the index has at most <paramref name="maxVersions"/>, with
-    /// a step's margin. It returns 0 if none must.
+    /// a margin so that the next compaction does not follow at once. It returns 0 if none must.
     /// </summary>
     public static long ExcessVersions(long versions, long historyVersions, long maxVersions)
     {

@@ -43,17 +43,17 @@ internal sealed class HistoryRoom(
     private const double IndexShareOfMemory = 0.3;
 
     /// <summary>
-    /// The share of the memory above which even the history of the last hour is dropped. If the live keys alone exceed
-    /// it, the member refuses puts, so that it can still restart and delete them. A start needs about twice the memory
-    /// of the index.
+    /// The share of the process's memory that the key index may take before even the old versions of the last hour are
+    /// dropped. If the live keys alone exceed it, the member refuses puts, so that it can still restart and delete
+    /// them. A start needs about twice the memory of the index.
     /// </summary>
     private const double LargestShareOfMemory = 0.4;
 
     private const long UndoMilliseconds = 60 * 60_000;
 
     /// <summary>
-    /// The bytes that a version takes outside the slabs of the index: in the tree, the hash table and the list of what
-    /// expires.
+    /// The bytes of memory that one version of a key takes besides the key index's large arrays (slabs): in its tree,
+    /// its hash table and the list of versions that a compaction will drop.
     /// </summary>
     private const int VersionBytes = 60;
 
@@ -88,8 +88,8 @@ internal sealed class HistoryRoom(
     }
 
     /// <summary>
-    /// The estimated memory of one version. Slabs never shrink, so their size is divided by the highest number of
-    /// versions so far.
+    /// The estimated bytes of memory that one version of a key takes in the key index. The index's large arrays never
+    /// shrink, so their size is divided by the highest number of versions so far.
     /// </summary>
     private double BytesOfVersion => ((double)machine.Current.Index.SlabBytes / mostVersions) + VersionBytes;
 

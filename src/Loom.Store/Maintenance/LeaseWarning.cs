@@ -14,7 +14,9 @@ internal sealed class LeaseWarning(ILogger log)
     private long nearAt = long.MinValue;
     private long reachedAt = long.MinValue;
 
-    /// <summary>Logs the warning if it is due.</summary>
+    /// <summary>
+    /// Logs a warning if the number of leases is near its limit, unless that warning was logged within the last hour.
+    /// </summary>
     /// <param name="now">The monotonic time, in milliseconds.</param>
     /// <param name="state">The replica's current state.</param>
     public void Tick(long now, StateGeneration state)

@@ -64,7 +64,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private volatile string? refusal;
     private long free = -1;
 
-    /// <summary>Starts the loop.</summary>
+    /// <summary>
+    /// Starts the loop that checks space, compacts old versions, and expires leases and tokens for one replica.
+    /// </summary>
     /// <param name="node">The replica's Raft node.</param>
     /// <param name="machine">The replica's state machine.</param>
     /// <param name="options">The member's options, such as the quota, the minimum free disk space and the retention of

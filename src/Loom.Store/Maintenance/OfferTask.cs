@@ -17,7 +17,10 @@ internal sealed class OfferTask(IRaftNode node, LoomStateMachine machine)
     private Task underWay = Task.CompletedTask;
     private long dueAt;
 
-    /// <summary>Starts an offer in the background if one is due.</summary>
+    /// <summary>
+    /// On an observer whose source lacks data or that has no quorum, starts to send the members its copies of records
+    /// that they have lost. The sending runs in the background, and is repeated at intervals.
+    /// </summary>
     /// <param name="now">The monotonic time, in milliseconds.</param>
     /// <param name="raft">The replica's status.</param>
     /// <param name="stop">Is cancelled when the store closes. Closing does not wait for an offer, which changes nothing

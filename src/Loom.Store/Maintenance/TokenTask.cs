@@ -34,7 +34,10 @@ internal sealed class TokenTask(
     /// <summary>A task that completes when no proposal is under way.</summary>
     public Task UnderWay { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Drops expired tokens, and proposes an entry for the tokens in use if one is due.</summary>
+    /// <summary>
+    /// Drops expired login tokens. If it is time, it also proposes a log entry that tells the other members which
+    /// tokens are in use here.
+    /// </summary>
     /// <param name="now">The monotonic time, in milliseconds.</param>
     /// <param name="raft">The replica's status.</param>
     /// <param name="stop">Is cancelled when the store closes.</param>

@@ -8,7 +8,10 @@ public enum AuditActor : byte
 {
     // The numbers are on disk: never renumber.
 
-    /// <summary>The replicated log does not say. That holds for gaps, and for the record "members".</summary>
+    /// <summary>
+    /// The replicated log does not say who made the change. That holds for a record that reports a gap, and for one
+    /// with the operation "members".
+    /// </summary>
     Unknown = 0,
 
     /// <summary>The user that <see cref="AuditRecord.User"/> names.</summary>

@@ -9,7 +9,9 @@ namespace Loom.Administration;
 /// </summary>
 public sealed record AuditRecord
 {
-    /// <summary>The <see cref="Operation"/> of a gap.</summary>
+    /// <summary>
+    /// The value of <see cref="Operation"/> in a record that reports missing changes (a gap) instead of a change.
+    /// </summary>
     internal const string GapOperation = "gap";
 
     /// <summary>
@@ -19,8 +21,8 @@ public sealed record AuditRecord
     public string Cursor { get; init; } = "";
 
     /// <summary>
-    /// When this member recorded it, in UTC. That is usually milliseconds after the commit. It is later on a member
-    /// that was down or cut off.
+    /// When this member recorded the change, in UTC. That is usually milliseconds after the commit. It is later on a
+    /// member that was down or cut off.
     /// </summary>
     public DateTimeOffset Time { get; init; }
 

@@ -26,7 +26,9 @@ internal sealed record DamageReport(long Repaired, IReadOnlyList<LostRecord> Los
     public string? NamesOf(bool isHistory) =>
         Lost.Where(one => one.IsHistory == isHistory).ToArray() is [_, ..] some ? Names(some) : null;
 
-    /// <summary>Returns the names of the first ten records, followed by the number of the others.</summary>
+    /// <summary>
+    /// Returns a text that names the first ten of these lost records, and says how many more there are.
+    /// </summary>
     public static string Names(IReadOnlyList<LostRecord> lost) =>
         string.Join(", ", lost.Take(MostNames).Select(one => one.Name))
         + (lost.Count > MostNames ? $", and {lost.Count - MostNames} more" : "");

@@ -33,7 +33,9 @@ public sealed record ErasedReplica
     /// <summary>The name of the member or the observer.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Whether it is an observer, and not a member.</summary>
+    /// <summary>
+    /// Whether this replica is an observer, which copies the data without being a member of the cluster.
+    /// </summary>
     public bool IsObserver { get; init; }
 
     /// <summary>

@@ -8,13 +8,13 @@ namespace Loom.Administration;
 /// </summary>
 public sealed record LoomEvent
 {
-    /// <summary>When it happened, in UTC, by the clock of that member.</summary>
+    /// <summary>When the event happened, in UTC, by the clock of the member that recorded it.</summary>
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>The name of the member that recorded it.</summary>
+    /// <summary>The name of the member that recorded the event.</summary>
     public required string Member { get; init; }
 
-    /// <summary>The datacenter of that member.</summary>
+    /// <summary>The datacenter of the member that recorded the event.</summary>
     public required string Datacenter { get; init; }
 
     /// <summary>How serious the event is: Information, Warning, Error or Critical.</summary>
@@ -28,6 +28,8 @@ public sealed record LoomEvent
     /// <summary>The name that belongs to <see cref="Id"/>, such as <c>LeaderElected</c>.</summary>
     public required string Name { get; init; }
 
-    /// <summary>One line for people, of at most 440 bytes. It may change in later versions.</summary>
+    /// <summary>
+    /// A description of the event in one line for people, of at most 440 bytes. It may change in later versions.
+    /// </summary>
     public required string Text { get; init; }
 }

@@ -27,7 +27,10 @@ internal static class ReadLeaseText
         + $"To lease only some keys, add up to {MaxPrefixes} prefixes, as in on,config/,users/. "
         + "Each prefix ends with a slash, and that of a map is just its name and a slash";
 
-    /// <summary>Returns the value that these options give the setting.</summary>
+    /// <summary>
+    /// Returns the value of the cluster setting "read-leases" that a member's options stand for, such as "off" or
+    /// "on,config/".
+    /// </summary>
     public static string Of(LoomOptions options) =>
         options.ReadLeases || options.ReadLeasePrefixes.Count > 0
             ? Write(ClusterSettings.On, options.ReadLeasePrefixes)
@@ -105,7 +108,8 @@ internal static class ReadLeaseText
     }
 
     /// <summary>
-    /// Sorts the prefixes, so that members which list them in different orders still agree on the first value.
+    /// Formats a value of the setting "read-leases" from its first word and its key prefixes. It sorts the prefixes, so
+    /// that members which list them in different orders still agree on the setting's first value.
     /// </summary>
     private static string Write(string head, IEnumerable<string> prefixes) =>
         ClusterSettings.JoinScope(head, string.Join(',', prefixes.Distinct().Order(StringComparer.Ordinal)));

@@ -20,12 +20,18 @@ internal sealed class Compaction(KeyIndex index, IRecordStore records, long trim
     private long round = trimmed;
     private long done = trimmed;
 
-    /// <summary>The revision of the last compaction that is fully trimmed. Any thread may read it.</summary>
+    /// <summary>
+    /// The revision of the last compaction whose dropped versions have all been removed from the key index. Any thread
+    /// may read it.
+    /// </summary>
     public long Done => Volatile.Read(ref done);
 
     public void Begin(long compactTo) => newest = compactTo;
 
-    /// <summary>Trims up to <paramref name="budget"/> keys. Returns whether there is more to do.</summary>
+    /// <summary>
+    /// Removes the compacted versions of up to <paramref name="budget"/> keys from the key index and the record store.
+    /// Returns whether there is more to do.
+    /// </summary>
     public bool Step(int budget)
     {
         if (Done == newest)

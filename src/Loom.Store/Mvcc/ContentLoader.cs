@@ -7,10 +7,10 @@ internal sealed class ContentLoader
     private readonly List<KeyVersion> newestTombstones = [];
     private ContentSums sums;
 
-    /// <summary>The sums over all versions that were added so far.</summary>
+    /// <summary>The hash, count and size of all versions of keys that were added so far.</summary>
     public ContentSums Sums => sums;
 
-    /// <summary>The sums over only the current version of each live key.</summary>
+    /// <summary>The hash, count and size of only the current version of each live key that was added so far.</summary>
     public ContentSums Live { get; private set; }
 
     /// <summary>Adds all versions that the state holds of one key, oldest first.</summary>
@@ -40,7 +40,10 @@ internal sealed class ContentLoader
         }
     }
 
-    /// <summary>Returns the finished content, which the applier keeps up to date from here on.</summary>
+    /// <summary>
+    /// Returns the hash, count and size of all loaded versions as a <see cref="StateContent"/>, which the applier keeps
+    /// up to date from here on.
+    /// </summary>
     public StateContent Complete() => StateContent.Load(sums, expiring, newestTombstones);
 
     private void AddLastTombstone(in KeyVersion version)

@@ -110,7 +110,9 @@ internal sealed class ExpiringVersions
 
         public int Count { get; private set; }
 
-        /// <summary>The sums over the versions of this block that have not been removed yet.</summary>
+        /// <summary>
+        /// The hash, count and size of the versions in this block of the queue that no compaction has dropped yet.
+        /// </summary>
         public ContentSums Sums { get; private set; }
 
         public void Add(long expiry, in RecordMark mark)

@@ -72,13 +72,14 @@ internal interface IRecordInstallation : IDisposable
     IRecordStore Records { get; }
 
     /// <summary>
-    /// Makes the records durable, as a checkpoint that is not in use yet. It blocks for as long as the disk takes.
+    /// Makes the records of the received snapshot durable, as a checkpoint that is not in use yet. It blocks for as
+    /// long as the disk takes.
     /// </summary>
     void Complete(StoredState state);
 
     /// <summary>
-    /// Replaces all earlier checkpoints with this one, durably on return. It first waits for a checkpoint that is under
-    /// way. The applier's thread calls it.
+    /// Makes the checkpoint of the received snapshot replace all earlier checkpoints, durably on return. It first waits
+    /// for a checkpoint that is under way. The applier's thread calls it.
     /// </summary>
     void Adopt();
 
@@ -92,19 +93,24 @@ internal interface IRecordInstallation : IDisposable
 /// </summary>
 internal interface IRecordRebuild
 {
-    /// <summary>The min number of records that will be added.</summary>
+    /// <summary>The min number of records that will be passed to this rebuild of the key index.</summary>
     long ExpectedRecords { get; }
 
     /// <summary>
-    /// True if a <see cref="Preview"/> of the records may save memory. The result is the same without it.
+    /// True if the rebuild of the key index may save memory by seeing the records in advance, through
+    /// <see cref="Preview"/>. The result is the same without that.
     /// </summary>
     bool WantsPreview { get; }
 
-    /// <summary>Shows a record before the first <see cref="Add"/>, in any order.</summary>
+    /// <summary>
+    /// Shows the rebuild of the key index a stored record in advance, which may save memory. All such calls come before
+    /// the first <see cref="Add"/>, in any order.
+    /// </summary>
     void Preview(RecordKey at, in RecordHeader header);
 
     /// <summary>
-    /// Adds one record, or one piece of a record. They come in any order, and the same one may come twice.
+    /// Adds a stored record, or one piece of a large record, to the state that is being rebuilt. They come in any
+    /// order, and the same one may come twice.
     /// </summary>
     void Add(RecordKey at, in RecordHeader header, RecordMark mark);
 

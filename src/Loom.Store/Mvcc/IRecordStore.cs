@@ -40,8 +40,8 @@ internal interface IRecordReads
     }
 
     /// <summary>
-    /// Reads one record for a reader that goes through many in the order of <see cref="IRecordStore.PlaceOf"/>. The
-    /// record is also found if it has moved from that place.
+    /// Reads one record for a reader that goes through many in disk order. <paramref name="place"/> is where
+    /// <see cref="IRecordStore.PlaceOf"/> said that it lies, and the record is also found if it has moved since.
     /// </summary>
     /// <returns>The record, or empty if it does not exist. It may lie in <paramref name="window"/>, and is then valid
     /// until the next call.</returns>

@@ -16,7 +16,9 @@ namespace Loom.Store.Mvcc;
 /// </remarks>
 internal sealed class KeyHistories
 {
-    /// <summary>The number of changes in one page.</summary>
+    /// <summary>
+    /// The number of changes in one page. A key that has more older changes than this keeps them in several pages.
+    /// </summary>
     public const int PageLength = 1024;
 
     private const int IntsPerChange = 3;
@@ -25,7 +27,10 @@ internal sealed class KeyHistories
 
     public long Bytes => slab.Bytes;
 
-    /// <summary>Prefetches the memory to which the next change of a history will be written.</summary>
+    /// <summary>
+    /// Prefetches the memory to which a key's next older change will be appended. <paramref name="history"/> identifies
+    /// the key's list of changes, which has <paramref name="count"/> of them.
+    /// </summary>
     public void Expect(int history, int count)
     {
         if (count is > 0 and < PageLength)
@@ -46,7 +51,8 @@ internal sealed class KeyHistories
     }
 
     /// <summary>
-    /// Appends a change, and returns the number of the history, which may have moved. Blocks that it no longer uses are
+    /// Appends a change to a key's list of <paramref name="count"/> older changes, which <paramref name="history"/>
+    /// identifies. Returns the list's id, which is new if the list has moved. Memory blocks that it no longer uses are
     /// added to <paramref name="retired"/>.
     /// </summary>
     public int Append(int history, int count, KeyChange change, List<RetiredBlock> retired)
@@ -73,8 +79,9 @@ internal sealed class KeyHistories
     }
 
     /// <summary>
-    /// Drops the oldest changes, and returns the new number of the history. Blocks that it no longer uses are added to
-    /// <paramref name="retired"/>.
+    /// Drops the oldest <paramref name="drop"/> changes from a key's list of older changes, which
+    /// <paramref name="history"/> identifies, and returns the list's new id. Memory blocks that it no longer uses are
+    /// added to <paramref name="retired"/>.
     /// </summary>
     public int DropOldest(int history, ref int count, int drop, List<RetiredBlock> retired)
     {
@@ -96,7 +103,10 @@ internal sealed class KeyHistories
         return kept;
     }
 
-    /// <summary>Adds all blocks of a history to <paramref name="retired"/>.</summary>
+    /// <summary>
+    /// Gives up a key's list of <paramref name="count"/> older changes, which <paramref name="history"/> identifies.
+    /// Its memory blocks are added to <paramref name="retired"/>, to be freed once no reader uses them.
+    /// </summary>
     public void Retire(int history, int count, List<RetiredBlock> retired)
     {
         if (count > PageLength)
@@ -111,7 +121,10 @@ internal sealed class KeyHistories
         }
     }
 
-    /// <summary>Frees a retired block for reuse. No reader may be able to see it any more.</summary>
+    /// <summary>
+    /// Frees a memory block that held older changes of a key, so that it can be reused. No reader may be able to see it
+    /// any more.
+    /// </summary>
     public void Free(RetiredBlock block) => slab.Free(block.Block, block.Count);
 
     private int AppendToPages(int history, int count, KeyChange change, List<RetiredBlock> retired)
@@ -176,14 +189,20 @@ internal sealed class KeyHistories
         }
     }
 
-    /// <summary>Returns the part of a page table that a history of this many changes uses.</summary>
+    /// <summary>
+    /// Returns the used part of the table that lists the pages of a key's older changes. <paramref name="history"/>
+    /// identifies that table, and <paramref name="count"/> is the number of changes.
+    /// </summary>
     private Span<int> Table(int history, int count)
     {
         int pages = (Ints(history, 1)[0] + count + PageLength - 1) / PageLength;
         return Ints(history, TableLength(1 + pages))[..(1 + pages)];
     }
 
-    /// <summary>Returns the length, in changes, of a block that holds a table of this many ints.</summary>
+    /// <summary>
+    /// Returns the length of the memory block that holds a page table of this many ints. Blocks are measured in
+    /// <see cref="KeyChange"/> elements.
+    /// </summary>
     private static int TableLength(int ints) => ChangeSlab.Capacity((ints + IntsPerChange - 1) / IntsPerChange);
 
     private Span<int> Ints(int block, int length) => MemoryMarshal.Cast<KeyChange, int>(slab.Get(block, length));
@@ -220,7 +239,9 @@ internal readonly ref struct KeyHistory(
         }
     }
 
-    /// <summary>Fills <paramref name="target"/> with the changes from a position on.</summary>
+    /// <summary>
+    /// Fills <paramref name="target"/> with this key's older changes, starting at the position <paramref name="from"/>.
+    /// </summary>
     public void CopyTo(int from, Span<KeyChange> target)
     {
         for (int i = 0; i < target.Length; i++)
@@ -232,7 +253,10 @@ internal readonly ref struct KeyHistory(
     /// <summary>Returns the position of the last change at or below a revision, or -1 if there is none.</summary>
     public int NewestAtOrBelow(long revision) => FirstAbove(new(revision, int.MaxValue)) - 1;
 
-    /// <summary>Returns the position of the first change after a version, or the length if there is none.</summary>
+    /// <summary>
+    /// Returns the position of this key's first older change that comes after the version <paramref name="after"/>, or
+    /// the number of its older changes if there is none.
+    /// </summary>
     public int FirstAbove(RecordKey after)
     {
         int low = 0,

@@ -37,7 +37,7 @@ internal sealed partial class KeyIndex
     /// </summary>
     private const int StepsAhead = 3;
 
-    /// <summary>A walk prefetches the entry that lies this many positions ahead.</summary>
+    /// <summary>How many keys ahead of the current one a walk over the index prefetches into the CPU cache.</summary>
     private const int EntriesAhead = 4;
 
     private readonly EntrySlab entries = new();
@@ -55,7 +55,8 @@ internal sealed partial class KeyIndex
     public long LiveKeys => Volatile.Read(ref root).Live;
 
     /// <summary>
-    /// The bytes of the slabs, including their free blocks. The tree's nodes and the hash table are not counted.
+    /// The bytes of the large arrays (slabs) that hold the keys and their versions, including free blocks. The tree's
+    /// nodes and the hash table are not counted.
     /// </summary>
     public long SlabBytes => entries.Bytes + histories.Bytes;
 
@@ -154,7 +155,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Finds an entry's newest change at or below a revision. Returns false if there is none, or if it is a tombstone.
+    /// Finds the newest version at or below a revision of the key that has the number <paramref name="entry"/>. Returns
+    /// false if there is none, or if it is a tombstone.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryLiveAt(int entry, long revision, out KeyHead head)
@@ -272,7 +274,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Prefetches all entries that the next steps of a binary search may look at, so that their cache misses overlap.
+    /// Prefetches all keys that the next <paramref name="steps"/> steps of a binary search in a leaf may look at, so
+    /// that their cache misses overlap.
     /// </summary>
     private void ExpectSearch(KeyLeaf leaf, int low, int high, int steps)
     {

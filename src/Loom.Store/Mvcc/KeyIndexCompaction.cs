@@ -11,7 +11,10 @@ internal sealed partial class KeyIndex
     private readonly Queue<int> withHistory = new();
     private int leftInRound;
 
-    /// <summary>Does one step of a compaction, and publishes the result. Only the writer calls it.</summary>
+    /// <summary>
+    /// Removes a bounded number of compacted versions from the index, and makes the result visible to readers. Only the
+    /// writer calls it.
+    /// </summary>
     /// <remarks>
     /// Each key keeps every version above the revision, and the newest one at or below it, unless that is a tombstone
     /// strictly below. A tombstone exactly at the revision stays, because a watch from there must deliver that delete.
@@ -45,7 +48,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Drops the changes of a key that a compaction makes unreachable; drops the key when none is left.
+    /// Drops the versions that a compaction at <paramref name="revision"/> makes unreachable from the key with the
+    /// number <paramref name="entry"/>. It drops the key itself if none is left.
     /// </summary>
     private Trimmed Trim(int entry, long revision, int budget, List<RecordKey> removed, ref int work)
     {
@@ -98,7 +102,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Removes a dead key. On the way up the tree, it removes empty nodes and merges small neighbours.
+    /// Removes a key that has no version left, given by its number in the index. On the way up the tree, it removes
+    /// empty nodes and merges small neighbours.
     /// </summary>
     private void Remove(int entry)
     {
@@ -175,7 +180,8 @@ internal sealed partial class KeyIndex
     private enum Trimmed
     {
         /// <summary>
-        /// The key has far more versions to drop than the budget allows, so some are left for the next step.
+        /// Only some of the key's compacted versions were dropped, because it has far more than one step of a
+        /// compaction may handle. The rest is left for the next step.
         /// </summary>
         Partly,
         Wholly,

@@ -143,7 +143,10 @@ internal sealed partial class KeyIndex
 
     private readonly record struct StateBounds(long Compacted, RecordKey Last)
     {
-        /// <summary>The position up to which only the newest version of each key counts.</summary>
+        /// <summary>
+        /// The position that compaction has reached. Of a key's versions up to this position, the walk considers only
+        /// the newest.
+        /// </summary>
         public RecordKey Base => Compacted == Last.Main ? Last : new(Compacted, int.MaxValue);
     }
 }

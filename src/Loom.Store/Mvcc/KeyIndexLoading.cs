@@ -33,11 +33,14 @@ internal sealed partial class KeyIndex
         /// <summary>Prefetches the table's slot for a key that will be looked up soon.</summary>
         public void Expect(ReadOnlySpan<byte> key) => index.table.Expect(KeyEquality.Hash(key));
 
-        /// <summary>Prefetches an entry that will be read soon.</summary>
+        /// <summary>
+        /// Prefetches the memory of the key with the number <paramref name="entry"/>, which will be read soon.
+        /// </summary>
         public void Expect(int entry) => index.entries.Expect(entry);
 
         /// <summary>
-        /// Returns the entry of a key. A new key gets its entry at once, where the index will keep it.
+        /// Returns the number under which the index stores a key (its entry). A new key is stored at once, where the
+        /// index will keep it.
         /// </summary>
         public int Find(ReadOnlySpan<byte> key, out bool isNew)
         {
@@ -56,11 +59,14 @@ internal sealed partial class KeyIndex
         public ReadOnlySpan<byte> KeyOf(int entry) => index.entries.KeyOf(entry);
 
         /// <summary>
-        /// Returns the state of an entry, which the caller may use as scratch space until it adds the key.
+        /// Returns a reference to the stored versions of the key with the number <paramref name="entry"/>. The caller
+        /// may use them as scratch space until it adds the key.
         /// </summary>
         public ref KeyState Draft(int entry) => ref index.entries[entry];
 
-        /// <summary>Returns all entries, sorted by their keys.</summary>
+        /// <summary>
+        /// Returns the numbers of all keys that were collected for the new index, in the order of the keys.
+        /// </summary>
         public ReadOnlySpan<int> InKeyOrder()
         {
             Span<int> order = CollectionsMarshal.AsSpan(found);
@@ -68,7 +74,10 @@ internal sealed partial class KeyIndex
             return order;
         }
 
-        /// <summary>Frees the entry of a key that will not be added.</summary>
+        /// <summary>
+        /// Frees the memory of a key that was collected but will not be added to the index. <paramref name="entry"/> is
+        /// the key's number.
+        /// </summary>
         public void Drop(int entry)
         {
             index.table.Remove(entry);
@@ -76,7 +85,8 @@ internal sealed partial class KeyIndex
         }
 
         /// <summary>
-        /// Adds a key with at least one version, oldest first. The key must be above all that were added before.
+        /// Adds the key with the number <paramref name="entry"/> to the index, with at least one version, oldest first.
+        /// The key must be above all that were added before.
         /// </summary>
         public void Add(int entry, ReadOnlySpan<KeyVersion> versions)
         {
@@ -168,8 +178,9 @@ internal sealed partial class KeyIndex
         }
 
         /// <summary>
-        /// Sorts the entries by the eight bytes that follow their keys' common prefix, and then sorts each run of ties
-        /// in the same way. Comparing two whole keys costs two cache misses, so that is left for the end.
+        /// Sorts the numbers of keys in <paramref name="order"/> by the eight bytes that follow the keys' common
+        /// prefix, and then sorts each group of ties in the same way, at most <paramref name="rounds"/> levels deep.
+        /// Comparing two whole keys costs two cache misses, so that is left for the end.
         /// </summary>
         private void Sort(Span<int> order, Span<ulong> words, int rounds)
         {
@@ -201,7 +212,10 @@ internal sealed partial class KeyIndex
             }
         }
 
-        /// <summary>Adds a finished node to the open branch above it.</summary>
+        /// <summary>
+        /// Adds a finished node to the parent that is being filled at this level, while the tree is built from the
+        /// leaves up.
+        /// </summary>
         private void Close(KeyNode node, int level)
         {
             if (level == open.Count)

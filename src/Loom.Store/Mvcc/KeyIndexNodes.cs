@@ -13,10 +13,13 @@ internal abstract class KeyNode(long generation)
     /// <summary>The number of entries or children in a full node.</summary>
     public const int Width = 64;
 
-    /// <summary>The generation of the tree that created this node.</summary>
+    /// <summary>
+    /// The version of the copy-on-write tree in which this node was created. The writer changes it in place only while
+    /// it builds that version.
+    /// </summary>
     public long Generation = generation;
 
-    /// <summary>The number of entries or children in use.</summary>
+    /// <summary>The number of keys in this node if it is a leaf, or of children if it is a branch.</summary>
     public int Count;
 
     /// <summary>
@@ -43,28 +46,36 @@ internal abstract class KeyNode(long generation)
     }
 }
 
-/// <summary>An inline array of the 64 entry numbers of a node.</summary>
+/// <summary>
+/// An inline array of 64 numbers, each of which identifies a key in the <see cref="EntrySlab"/>, for one node of the
+/// index's tree.
+/// </summary>
 [InlineArray(KeyNode.Width)]
 internal struct EntryNumbers
 {
     private int first;
 }
 
-/// <summary>An inline array of the 64 discriminators of a branch.</summary>
+/// <summary>
+/// An inline array of 64 values for an inner node of the index's tree. Each is eight bytes of a child's first key,
+/// which a search compares in place of the whole key.
+/// </summary>
 [InlineArray(KeyNode.Width)]
 internal struct Words
 {
     private ulong first;
 }
 
-/// <summary>An inline array of the 64 children of a branch.</summary>
+/// <summary>An inline array of the 64 children of an inner node of the key index's tree.</summary>
 [InlineArray(KeyNode.Width)]
 internal struct KeyNodes
 {
     private KeyNode? first;
 }
 
-/// <summary>A leaf of the tree, which holds the numbers of entries in key order.</summary>
+/// <summary>
+/// A leaf of the key index's tree. It holds its keys in order, each as its number in the <see cref="EntrySlab"/>.
+/// </summary>
 internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 {
     public EntryNumbers Entries;
@@ -98,7 +109,8 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
     }
 
     /// <summary>
-    /// Moves the entries from a position on to the end of another leaf. The caller must update the counts of live keys.
+    /// Moves this leaf's keys from the position <paramref name="from"/> on to the end of another leaf. The caller must
+    /// update the counts of live keys.
     /// </summary>
     public void MoveTo(KeyLeaf other, int from)
     {
@@ -109,7 +121,8 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 }
 
 /// <summary>
-/// An inner node of the tree. It holds children in key order, each with the entry of its smallest key.
+/// An inner node of the key index's tree. It holds children in key order, each with the number of its smallest key in
+/// the <see cref="EntrySlab"/>.
 /// </summary>
 /// <remarks>
 /// <para>Invariant: <c>FirstKeys[i]</c> is exactly the first key below <c>Children[i]</c>, so a search never compares
@@ -142,7 +155,10 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
         return word;
     }
 
-    /// <summary>Computes the discriminators again. It must be called after the first keys have changed.</summary>
+    /// <summary>
+    /// Recomputes the eight bytes of each child's first key that a search compares in place of the whole key. It must
+    /// be called after the first keys have changed.
+    /// </summary>
     public void Discriminate(EntrySlab entries)
     {
         CommonBytes = 0;
@@ -208,12 +224,14 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
     }
 }
 
-/// <summary>A published tree, as readers walk it. Its nodes never change.</summary>
+/// <summary>
+/// One version of the key index's copy-on-write tree that is visible to readers. Its nodes never change.
+/// </summary>
 internal sealed record KeyRoot(KeyNode Top, long Generation, long NewestMain)
 {
     /// <summary>
-    /// The number of live keys. It is a copy, because a reader that has not announced itself may find the top node
-    /// reused.
+    /// The number of live keys in this version of the tree. It is copied from the top node, because that node may be
+    /// reused under a reader that has not registered with <see cref="KeyIndexReaders"/>.
     /// </summary>
     public int Live { get; } = Top.Live;
 }

@@ -21,8 +21,9 @@ internal sealed class KeyIndexReaders
     private readonly Block first = new();
 
     /// <summary>
-    /// Announces a reader, and returns its slot for <see cref="Exit"/>. <paramref name="published"/> must be the
-    /// generation of a root that was current before this call, and the reader must take its root after this call.
+    /// Registers a reader of the key index, so that the writer reuses no memory that it may see. Returns the variable
+    /// to pass to <see cref="Exit"/>. <paramref name="published"/> must be the generation (version) of a tree that was
+    /// current before this call, and the reader must take its tree after this call.
     /// </summary>
     public ref long Enter(long published)
     {
@@ -44,8 +45,8 @@ internal sealed class KeyIndexReaders
     public static void Exit(ref long place) => Volatile.Write(ref place, 0);
 
     /// <summary>
-    /// Returns the oldest generation that a reader may still be using. The writer calls it after it has published the
-    /// generation <paramref name="published"/>.
+    /// Returns the oldest generation (version) of the key index's tree that a reader may still be using. The writer
+    /// calls it after it has published the generation <paramref name="published"/>.
     /// </summary>
     public long Oldest(long published)
     {

@@ -55,7 +55,7 @@ internal struct KeyState
 /// </remarks>
 internal sealed class EntrySlab
 {
-    /// <summary>The number that stands for no entry.</summary>
+    /// <summary>The value that stands for "no key" where the number of a key in the index is expected.</summary>
     public const int None = -1;
 
     private const int OffsetBits = 15;
@@ -74,7 +74,8 @@ internal sealed class EntrySlab
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// The state of an entry, for the writer. Once readers can reach the entry, only <see cref="Write"/> may change it.
+    /// A reference to the versions of the key with the number <paramref name="entry"/>, for the writer. Once readers
+    /// can reach the key, only <see cref="Write"/> may change them.
     /// </summary>
     public ref KeyState this[int entry] => ref HeaderOf(entry).State;
 
@@ -82,8 +83,8 @@ internal sealed class EntrySlab
     public ReadOnlySpan<byte> KeyOf(int entry) => BytesBehind(ref HeaderOf(entry));
 
     /// <summary>
-    /// Copies the state of an entry, from any thread. A sequence lock ensures that the copy is never a mixture of two
-    /// states.
+    /// Copies the <see cref="KeyState"/> of the key with the number <paramref name="entry"/>, from any thread. A
+    /// sequence lock ensures that the copy is never a mixture of two states.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Read(int entry, out KeyState state)
@@ -96,8 +97,8 @@ internal sealed class EntrySlab
     }
 
     /// <summary>
-    /// Replaces the state of an entry. The sequence number is odd meanwhile, which makes readers retry. Only the writer
-    /// calls it.
+    /// Replaces the <see cref="KeyState"/> of the key with the number <paramref name="entry"/>. The key's sequence lock
+    /// is odd meanwhile, which makes readers retry. Only the writer calls it.
     /// </summary>
     public void Write(int entry, in KeyState state)
     {
@@ -108,7 +109,9 @@ internal sealed class EntrySlab
         Volatile.Write(ref header.Sequence, header.Sequence + 1);
     }
 
-    /// <summary>Prefetches an entry and the start of its key.</summary>
+    /// <summary>
+    /// Prefetches the state and the first bytes of the key with the number <paramref name="entry"/> into the CPU cache.
+    /// </summary>
     public void Expect(int entry)
     {
         ref byte start = ref Unsafe.As<Header, byte>(ref HeaderOf(entry));
@@ -158,8 +161,8 @@ internal sealed class EntrySlab
     }
 
     /// <summary>
-    /// Retries until the writer has finished its change. That takes nanoseconds, unless the system has preempted the
-    /// writer, and then this thread must yield the core to it.
+    /// Returns a consistent copy of a key's state, and retries while the writer is changing it. That takes nanoseconds,
+    /// unless the system has preempted the writer, and then this thread must yield the core to it.
     /// </summary>
     private static KeyState AwaitWriter(ref Header header)
     {
@@ -242,8 +245,9 @@ internal sealed class EntrySlab
 }
 
 /// <summary>
-/// Stores blocks of changes. A block's capacity is not stored, because it is the next power of two from its count. The
-/// number of a block consists of the chunk (17 bits) and the offset (14 bits).
+/// Allocates the memory for the older changes of keys, as blocks inside large arrays (chunks). A block's capacity is
+/// not stored, because it is the next power of two from its count. The number of a block consists of the chunk (17
+/// bits) and the offset (14 bits).
 /// </summary>
 internal sealed class ChangeSlab
 {
@@ -280,7 +284,10 @@ internal sealed class ChangeSlab
         }
     }
 
-    /// <summary>Allocates a block, whose content is undefined, and returns its number.</summary>
+    /// <summary>
+    /// Allocates a memory block for <paramref name="capacity"/> changes of a key, and returns its number. Its content
+    /// is undefined.
+    /// </summary>
     public int Allocate(int capacity)
     {
         if (capacity > ChunkLength)

@@ -138,7 +138,10 @@ internal sealed partial class KeyIndex
         Reclaim();
     }
 
-    /// <summary>The number of retired entries and blocks that wait for readers of older generations to leave.</summary>
+    /// <summary>
+    /// The number of removed keys and memory blocks that cannot be reused yet, because readers of older versions of the
+    /// tree may still see them.
+    /// </summary>
     internal int Retired => retiredEntries.Count + retiredBlocks.Count;
 
     private void Advance(RecordKey at)
@@ -149,15 +152,18 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Returns the entry of a key. It caches the last result, because a write first asks for the newest version and
-    /// then changes the same key.
+    /// Returns the number under which the index stores a key. It caches the last result, because a write first asks for
+    /// the newest version and then changes the same key.
     /// </summary>
     private int Find(ReadOnlySpan<byte> key) =>
         lastFound != EntrySlab.None && entries.KeyOf(lastFound).SequenceEqual(key)
             ? lastFound
             : lastFound = table.Find(key);
 
-    /// <summary>Records the path to a key, or to where it would be inserted.</summary>
+    /// <summary>
+    /// Searches the tree for a key, or for where it would be inserted, and keeps the path from the root in the writer's
+    /// fields.
+    /// </summary>
     private void Descend(ReadOnlySpan<byte> key)
     {
         DescendToLeaf(key);
@@ -165,8 +171,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Records the path to the leaf of a key. It skips the search within the leaf, which causes most of the cache
-    /// misses.
+    /// Searches the tree for the leaf of a key, and keeps the path from the root in the writer's fields. It skips the
+    /// search within the leaf, which causes most of the cache misses.
     /// </summary>
     private void DescendToLeaf(ReadOnlySpan<byte> key)
     {
@@ -183,7 +189,10 @@ internal sealed partial class KeyIndex
         pathLeaf = (KeyLeaf)node;
     }
 
-    /// <summary>Makes the head of an entry its newest older change, and <paramref name="next"/> its state.</summary>
+    /// <summary>
+    /// Gives the key with the number <paramref name="entry"/> the new version in <paramref name="next"/>, and appends
+    /// its previous newest version to its older changes.
+    /// </summary>
     private void Change(int entry, ref KeyState next)
     {
         KeyState old = entries[entry];
@@ -217,7 +226,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Copies each node of the path that is not yet of the writer's generation, so that it may be changed.
+    /// Copies each node on the path of the last search that readers may see, so that the writer can change it
+    /// (copy-on-write).
     /// </summary>
     private void OwnPath()
     {
@@ -250,7 +260,10 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <summary>Inserts a new key at the recorded path, and splits full nodes.</summary>
+    /// <summary>
+    /// Inserts the new key with the number <paramref name="entry"/> where the last search of the tree has ended, and
+    /// splits full nodes.
+    /// </summary>
     private void InsertIntoLeaf(int entry)
     {
         OwnPath();
@@ -326,7 +339,10 @@ internal sealed partial class KeyIndex
     // If keys come in ascending order, keep the left node full. An even split would leave it half empty for ever.
     private static int SplitPoint(int position) => position == KeyNode.Width ? KeyNode.Width : KeyNode.Width / 2;
 
-    /// <summary>Keeps the invariant of <see cref="KeyBranch.FirstKeys"/> after a leaf got a new first key.</summary>
+    /// <summary>
+    /// Updates <see cref="KeyBranch.FirstKeys"/> in the nodes above a leaf, after the key with the number
+    /// <paramref name="entry"/> has become that leaf's first key.
+    /// </summary>
     private void LowerFirstKeys(int entry)
     {
         for (int level = pathDepth - 1; level >= 0; level--)
@@ -365,8 +381,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Frees for reuse what no reader can reach any more. The rest stays retired until a later call. Readers leave
-    /// within microseconds, unless the system has preempted them.
+    /// Frees for reuse the replaced nodes, keys and memory blocks of the index that no reader can reach any more. The
+    /// rest waits for a later call. Readers leave within microseconds, unless the system has preempted them.
     /// </summary>
     private void Reclaim()
     {

@@ -15,8 +15,8 @@ internal sealed class KeyNodePool<TNode>(int limit)
     public bool HasRetired => retired.Count > 0;
 
     /// <summary>
-    /// Retires a node that the generation <paramref name="building"/> replaces. Returns a free node for its copy, or
-    /// null if there is none.
+    /// Takes a tree node that a copy will replace in the tree's version <paramref name="building"/>, to reuse it once
+    /// no reader sees it. Returns a free node for that copy, or null if there is none.
     /// </summary>
     public TNode? Exchange(TNode node, long building)
     {
@@ -30,8 +30,8 @@ internal sealed class KeyNodePool<TNode>(int limit)
     }
 
     /// <summary>
-    /// Frees the nodes that were retired up to the generation <paramref name="oldest"/>. No reader may be in an older
-    /// one.
+    /// Makes the tree nodes reusable that were replaced up to the tree's version <paramref name="oldest"/>. No reader
+    /// may still use an older version.
     /// </summary>
     public void Reclaim(long oldest)
     {

@@ -19,7 +19,7 @@ internal sealed class KeyTable
     private readonly long[][] parts = new long[Parts][];
     private readonly int[] used = new int[Parts];
 
-    /// <summary>Creates an empty table.</summary>
+    /// <summary>Creates an empty hash table of the index's keys.</summary>
     /// <param name="entries">The slab that holds the keys.</param>
     /// <param name="expected">The number of keys that fit without growing. More only cost time.</param>
     public KeyTable(EntrySlab entries, long expected)
@@ -31,7 +31,10 @@ internal sealed class KeyTable
         }
     }
 
-    /// <summary>Returns the entry of a key, or <see cref="EntrySlab.None"/>.</summary>
+    /// <summary>
+    /// Returns the number under which the index stores a key, or <see cref="EntrySlab.None"/> if it does not have the
+    /// key.
+    /// </summary>
     public int Find(ReadOnlySpan<byte> key)
     {
         ulong hash = KeyEquality.Hash(key);
@@ -51,7 +54,10 @@ internal sealed class KeyTable
         }
     }
 
-    /// <summary>Prefetches the slot of a hash. Only the writer calls it.</summary>
+    /// <summary>
+    /// Prefetches the place in the hash table at which the lookup of a key with this hash starts. Only the writer calls
+    /// it.
+    /// </summary>
     public void Expect(ulong hash)
     {
         long[] slots = parts[PartOf(hash)];
@@ -59,8 +65,8 @@ internal sealed class KeyTable
     }
 
     /// <summary>
-    /// Returns the entry that most likely belongs to a hash, without reading any entry to make sure. Only the writer
-    /// calls it.
+    /// Returns the number of the key that most likely has this hash, without reading any key to make sure. Only the
+    /// writer calls it.
     /// </summary>
     public int Guess(ulong hash)
     {
@@ -74,7 +80,10 @@ internal sealed class KeyTable
         return slots[at] == 0 ? EntrySlab.None : (int)slots[at];
     }
 
-    /// <summary>Adds a fully written entry, whose key must not be in the table. Only the writer calls it.</summary>
+    /// <summary>
+    /// Adds the key with the number <paramref name="entry"/> to the hash table. It must be fully written to the
+    /// <see cref="EntrySlab"/>, and not be in the table yet. Only the writer calls it.
+    /// </summary>
     public void Add(int entry)
     {
         ulong hash = KeyEquality.Hash(entries.KeyOf(entry));
@@ -89,7 +98,10 @@ internal sealed class KeyTable
         Volatile.Write(ref slot, SlotOf(hash, entry));
     }
 
-    /// <summary>Removes an entry, which must be in the table. Only the writer calls it.</summary>
+    /// <summary>
+    /// Removes the key with the number <paramref name="entry"/> from the hash table, which must have it. Only the
+    /// writer calls it.
+    /// </summary>
     public void Remove(int entry)
     {
         ulong hash = KeyEquality.Hash(entries.KeyOf(entry));
@@ -103,7 +115,9 @@ internal sealed class KeyTable
         Volatile.Write(ref slots[at], Removed);
     }
 
-    /// <summary>Copies the entries of a part into a new array, which they fill by half.</summary>
+    /// <summary>
+    /// Rehashes one of the arrays into which the hash table is split. Its keys fill the new array by half.
+    /// </summary>
     private void Rebuild(int part)
     {
         long[] old = parts[part];

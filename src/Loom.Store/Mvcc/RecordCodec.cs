@@ -20,8 +20,8 @@ internal static class RecordCodec
     public const byte Layout = 0x10;
 
     /// <summary>
-    /// The first byte of the head of a record that is stored in pieces (<see cref="RecordPieces"/>). Each piece starts
-    /// with <see cref="Piece"/>.
+    /// The first byte of the head of a large record that is stored in pieces (<see cref="RecordPieces"/>). The head has
+    /// all of the record but its value. Each piece starts with <see cref="Piece"/>.
     /// </summary>
     public const byte Head = Layout | 0x02;
     public const byte Piece = Layout | 0x04;
@@ -58,7 +58,10 @@ internal static class RecordCodec
 
     public static byte LayoutOf(ReadOnlySpan<byte> record) => (byte)(record[0] & ~Tombstone);
 
-    /// <summary>Returns a copy of a record whose first byte names another layout.</summary>
+    /// <summary>
+    /// Returns a copy of a record with another first byte, which says whether it is a whole record, the head or a piece
+    /// of a large one, or a stub without a value. The tombstone flag is kept.
+    /// </summary>
     public static byte[] WithLayout(ReadOnlySpan<byte> record, byte layout) =>
         [(byte)(layout | (record[0] & Tombstone)), .. record[1..]];
 
@@ -106,7 +109,10 @@ internal static class RecordCodec
     public static ReadOnlySpan<byte> Value(RecordKey at, ReadOnlySpan<byte> record) =>
         record[(HeaderBytes + CheckLayout(at, record))..];
 
-    /// <summary>Throws unless a record has the expected layout, and returns the length of its key.</summary>
+    /// <summary>
+    /// Throws unless a record's first byte names the expected kind of record, and its key fits into it. Returns the
+    /// length of the key.
+    /// </summary>
     private static int CheckLayout(RecordKey at, ReadOnlySpan<byte> record, byte layout = Layout)
     {
         if (record.Length < HeaderBytes || LayoutOf(record) != layout)

@@ -26,8 +26,8 @@ internal readonly record struct RecordMark
     public bool HasLease => packed < 0;
 
     /// <summary>
-    /// Returns the mark of a record. Its hash is an XxHash3 that is seeded with the position, so the same bytes at
-    /// another revision count as different content.
+    /// Returns the hash and size of a record, and whether it has a lease. The hash is an XxHash3 that is seeded with
+    /// the position, so the same bytes at another revision count as different content.
     /// </summary>
 #pragma warning disable RS0030 // System.IO.Hashing does no I/O; its namespace only says so.
     public static RecordMark Of(RecordKey at, ReadOnlySpan<byte> record) =>

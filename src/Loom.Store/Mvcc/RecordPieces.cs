@@ -36,11 +36,15 @@ internal static class RecordPieces
     public static int Count(int valueBytes) => (valueBytes + PieceBytes - 1) / PieceBytes;
 
     /// <summary>
-    /// Returns a bit that stands for the piece at this position, for a mask of the pieces that were found.
+    /// Returns the bit that stands for one piece of a large record, given the piece's position, in a mask of the pieces
+    /// that were found.
     /// </summary>
     public static int BitOf(RecordKey at) => 1 << ((-1 - at.Sub) % MaxPieces);
 
-    /// <summary>Returns whether a record, or the record that a stub stands for, is stored in pieces.</summary>
+    /// <summary>
+    /// Returns whether a record is so large that it is stored in pieces. For a stub, which replaces a record whose
+    /// value is lost, the size of the original counts.
+    /// </summary>
     public static bool IsCut(ReadOnlySpan<byte> record) =>
         (RecordStub.Is(record) ? RecordStub.MarkOf(record).Bytes : record.Length) > MaxWholeBytes;
 
@@ -66,10 +70,15 @@ internal static class RecordPieces
         append(at, RecordCodec.WithLayout(RecordStub.Of(header, mark), RecordCodec.Head));
     }
 
-    /// <summary>Returns whether stored bytes are the head of a record in pieces.</summary>
+    /// <summary>
+    /// Returns whether stored bytes are the head of a large record, whose value is stored separately in pieces.
+    /// </summary>
     public static bool IsHead(ReadOnlySpan<byte> stored) => RecordStub.HasForm(stored, RecordCodec.Head);
 
-    /// <summary>Returns the mark of the original record, whether it is stored whole, in pieces, or as a stub.</summary>
+    /// <summary>
+    /// Returns the hash and size of the original record, whether <paramref name="stored"/> is that whole record, the
+    /// head of its pieces, or a stub without its lost value.
+    /// </summary>
     public static RecordMark MarkOf(RecordKey at, ReadOnlySpan<byte> stored) =>
         IsHead(stored) || RecordStub.Is(stored) ? RecordStub.MarkOf(stored) : RecordMark.Of(at, stored);
 

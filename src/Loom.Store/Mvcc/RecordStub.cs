@@ -16,7 +16,10 @@ namespace Loom.Store.Mvcc;
 /// </remarks>
 internal static class RecordStub
 {
-    /// <summary>The size of the length and hash that take the place of the value.</summary>
+    /// <summary>
+    /// The bytes at the end of a stub, which replaces a record whose value is lost. They hold a length and a hash in
+    /// place of the value.
+    /// </summary>
     public const int TailBytes = sizeof(int) + sizeof(ulong);
 
     public static bool Is(ReadOnlySpan<byte> stored) => HasForm(stored, RecordCodec.Stub);
@@ -38,7 +41,9 @@ internal static class RecordStub
 
     public static int ValueBytes(ReadOnlySpan<byte> stub) => BinaryPrimitives.ReadInt32LittleEndian(stub[^TailBytes..]);
 
-    /// <summary>Returns the mark of the record that a stub stands for.</summary>
+    /// <summary>
+    /// Returns the hash and size of the original record from its stub, which is all of the record but its lost value.
+    /// </summary>
     public static RecordMark MarkOf(ReadOnlySpan<byte> stub) =>
         new(
             BinaryPrimitives.ReadUInt64LittleEndian(stub[^sizeof(ulong)..]),
@@ -47,7 +52,8 @@ internal static class RecordStub
         );
 
     /// <summary>
-    /// Returns whether a copy is the record that a stub stands for. If the stub has no hash, any copy fits.
+    /// Returns whether <paramref name="copy"/> is the original of a damaged record, by the hash and size in its
+    /// <paramref name="stub"/> (all of the record but its value). If the stub has no hash, any copy fits.
     /// </summary>
     public static bool Fits(ReadOnlySpan<byte> stub, RecordKey at, ReadOnlySpan<byte> copy) =>
         MarkOf(stub) is var mark && (mark.Hash == 0 || RecordPieces.MarkOf(at, copy) == mark);

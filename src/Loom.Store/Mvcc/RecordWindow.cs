@@ -9,11 +9,17 @@ internal sealed class RecordWindow
     private long from;
     private int length;
 
-    /// <summary>Returns the buffered bytes from a place on, or empty if that place is not in the buffer.</summary>
+    /// <summary>
+    /// Returns the read-ahead bytes from the address <paramref name="place"/> of the record store on, or empty if that
+    /// address is not in the buffer.
+    /// </summary>
     public ReadOnlyMemory<byte> At(long place) =>
         place >= from && place < from + length ? bytes.AsMemory((int)(place - from)..length) : default;
 
-    /// <summary>Moves the window to a place, and returns the buffer for the caller to fill.</summary>
+    /// <summary>
+    /// Makes this read-ahead buffer cover <paramref name="count"/> bytes from the address <paramref name="place"/> of
+    /// the record store, and returns its memory for the caller to fill.
+    /// </summary>
     public Memory<byte> MoveTo(long place, int count)
     {
         bytes = bytes.Length >= count ? bytes : new byte[Math.Max(count, 2 * bytes.Length)];

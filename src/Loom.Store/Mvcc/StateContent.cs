@@ -31,9 +31,9 @@ internal sealed class StateContent
     public ContentSums History => new(0, replaced.Versions + tombstones.Versions, replaced.Bytes + tombstones.Bytes);
 
     /// <summary>
-    /// Creates the content of a loaded state from its sums and its expiring versions, in any order
-    /// (<see cref="ContentLoader"/>). The tombstones of its newest delete are passed separately, because an import may
-    /// still add to that revision.
+    /// Creates the running hash, count and size for a state that was just loaded (<see cref="ContentLoader"/>).
+    /// <paramref name="expiring"/> has the versions that a later compaction will drop, in any order. The tombstones of
+    /// the newest delete are passed separately, because an import from etcd may still add to that revision.
     /// </summary>
     public static StateContent Load(
         ContentSums sums,
@@ -72,7 +72,10 @@ internal sealed class StateContent
         }
     }
 
-    /// <summary>Subtracts what a compaction drops. Its revision must not be above the newest one.</summary>
+    /// <summary>
+    /// Subtracts the versions that a compaction at <paramref name="revision"/> drops from the state's hash, count and
+    /// size. That revision must not be above the newest one.
+    /// </summary>
     public void Compact(long revision)
     {
         // An import may raise the revision without a record, and a loaded state may have newer revisions.

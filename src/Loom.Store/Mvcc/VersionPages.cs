@@ -17,16 +17,19 @@ internal sealed class VersionPages(KeyIndex index, long compacted, long revision
 {
     private RecordKey after = RecordKey.BeforeAll;
 
-    /// <summary>The key at which the next page starts.</summary>
+    /// <summary>The key at which the walk over the index's versions continues with its next page.</summary>
     public ReadOnlyMemory<byte> Start { get; set; }
 
     /// <summary>
-    /// The last sub-revision of the newest revision that the walk includes, because an import may still add to that
-    /// revision.
+    /// The number of the last change that the walk includes of its newest revision. The limit is needed because an
+    /// import from etcd may still add changes to that revision.
     /// </summary>
     public int LastSub { get; init; } = int.MaxValue;
 
-    /// <summary>Walks one page. Returns true if the page was full, so that more may follow.</summary>
+    /// <summary>
+    /// Passes the next page of the index's versions to the visitor. Returns true if the page was full, so that more may
+    /// follow.
+    /// </summary>
     public bool Next()
     {
         Page page = new(pageVersions, visit);
@@ -49,7 +52,10 @@ internal sealed class VersionPages(KeyIndex index, long compacted, long revision
 
     private struct Page(int left, VersionVisit visit) : IVersionVisitor
     {
-        /// <summary>The version that filled the page, or null if it is not full. Only this one key is copied.</summary>
+        /// <summary>
+        /// The key and version at which this page of the walk became full, or null if it is not full. Only this one key
+        /// is copied.
+        /// </summary>
         public (byte[] Key, RecordKey At)? Last { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)

@@ -9,7 +9,9 @@ internal static class InitialClusterText
 {
     private const string Standby = "/standby";
 
-    /// <summary>Returns the members that a list names.</summary>
+    /// <summary>
+    /// Parses a list of members in the format of <c>--initial-cluster</c>, such as <c>name@datacenter=url</c>.
+    /// </summary>
     /// <param name="setting">The name of the flag or configuration key, for error messages.</param>
     /// <param name="text">The entries, separated by commas.</param>
     /// <exception cref="ConfigurationException">The list is malformed, or contradicts itself.</exception>

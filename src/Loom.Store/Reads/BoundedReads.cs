@@ -12,11 +12,15 @@ namespace Loom.Store.Reads;
 /// <param name="time">The replica's clock.</param>
 internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, TimeProvider time) : IDisposable
 {
-    /// <summary>The background barriers stop this long after the last read.</summary>
+    /// <summary>
+    /// How long after the last read with a max age this replica stops confirming in the background that it is up to
+    /// date.
+    /// </summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The max time between two barriers. So when an outage starts, this replica is at most about that old.
+    /// The max time between two read barriers, with which this replica confirms in the background that it is up to
+    /// date. So when an outage starts, its data is at most about that old.
     /// </summary>
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
 
@@ -52,7 +56,9 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
             : AskAsync(maxAge, cancellationToken);
     }
 
-    /// <summary>The time between two barriers in the background.</summary>
+    /// <summary>
+    /// The time between two read barriers, with which this replica confirms in the background that it is up to date.
+    /// </summary>
     public TimeSpan Interval => TimeSpan.FromTicks(Volatile.Read(ref intervalTicks));
 
     public void Dispose() => closing.Cancel();
@@ -86,8 +92,9 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
     }
 
     /// <summary>
-    /// Starts the background barriers, or adapts their interval to half the smallest age that a reader has asked for in
-    /// the last minute. It takes the lock only about once a second.
+    /// Starts to confirm in the background that this replica is up to date, so that reads with a max age need not wait.
+    /// If that already runs, it adapts the interval to half the smallest age that a reader has asked for in the last
+    /// minute. It takes the lock only about once a second.
     /// </summary>
     private void KeepFresh(TimeSpan maxAge, long now)
     {
@@ -138,7 +145,8 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
     }
 
     /// <summary>
-    /// Returns the time until the next barrier, or null if the barriers should stop. The next read restarts them.
+    /// Returns the time until this replica next confirms in the background that it is up to date, or null if it should
+    /// stop doing so. The next read with a max age restarts it.
     /// </summary>
     private TimeSpan? NextInterval()
     {

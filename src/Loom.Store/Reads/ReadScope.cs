@@ -26,7 +26,7 @@ internal readonly struct ReadScope
 
     private bool IsWholeState => many is null && one.Start.IsEmpty;
 
-    /// <summary>Returns the scope of a read.</summary>
+    /// <summary>Returns the keys on which the result of a range query depends.</summary>
     /// <param name="query">The read.</param>
     /// <param name="applied">The revision of this replica. A read of a later revision depends on all keys, because any
     /// write may be the one that makes that revision.</param>
@@ -70,7 +70,8 @@ internal readonly struct ReadScope
     }
 
     /// <summary>
-    /// Returns the index of the newest entry that a read under this lease must wait for, or 0 if it need not wait.
+    /// Returns the index of the newest log entry that may change the keys of this read, and that must be applied before
+    /// the read lease may serve it. Returns 0 if the read need not wait.
     /// </summary>
     public long IndexBy(ReadLease lease)
     {

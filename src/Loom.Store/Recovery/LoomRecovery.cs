@@ -66,8 +66,9 @@ internal static class LoomRecovery
     }
 
     /// <summary>
-    /// Writes the state at the end of the best directory's log to a backup, and restores that backup into a new data
-    /// directory (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>).
+    /// Recovers a lost cluster from the surviving data directory that <paramref name="plan"/> has chosen. It writes the
+    /// state at the end of that directory's log to a backup, and restores the backup into a new data directory
+    /// (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>).
     /// </summary>
     /// <remarks>
     /// The new cluster has a later epoch, which also differs from that of a cluster recovered from another member's
@@ -155,8 +156,8 @@ internal static class LoomRecovery
     }
 
     /// <summary>
-    /// Returns the best directory, or throws if the plan has an obstacle. Every member must be accounted for, because
-    /// two survivors that are each recovered alone would make two clusters.
+    /// Returns the surviving data directory that the plan has chosen, or throws if the plan forbids a recovery. Every
+    /// member must be accounted for, because two survivors that are each recovered alone would make two clusters.
     /// </summary>
     private static LoomSurvivor RequireNoObstacle(LoomRecoveryPlan plan) =>
         plan.Obstacle switch
@@ -172,8 +173,8 @@ internal static class LoomRecovery
         };
 
     /// <summary>
-    /// Throws if the directory does not hold what was examined. A member may have run in it since, or the path may mean
-    /// another directory on this machine.
+    /// Throws if the data directory that was chosen for a recovery no longer holds what it held when it was examined. A
+    /// member may have run in it since, or the path may mean another directory on this machine.
     /// </summary>
     private static void RequireSame(LoomSurvivor best, RaftReplay found)
     {
@@ -189,8 +190,8 @@ internal static class LoomRecovery
     }
 
     /// <summary>
-    /// Throws if the target lies inside the source, because nothing may be written into what may be the last directory
-    /// of a cluster.
+    /// Throws if the path <paramref name="target"/> lies inside the surviving data directory <paramref name="source"/>.
+    /// Nothing may be written there, because it may be the last directory of its cluster.
     /// </summary>
     private static void RequireOutside(string source, string target)
     {
@@ -247,9 +248,9 @@ internal static class LoomRecovery
         );
 
     /// <summary>
-    /// Returns the state's header with its epoch raised by the member's position in the configuration. So two clusters
-    /// that are recovered from two directories by mistake get different epochs. The epoch is stored in the backup, so
-    /// that all members restored from it agree.
+    /// Returns the encoded header of a recovered state with its epoch, which grows with each restore, raised by the
+    /// member's position in the configuration. So two clusters that are recovered from two directories by mistake get
+    /// different epochs. The epoch is stored in the backup, so that all members restored from it agree.
     /// </summary>
     private static ReadOnlyMemory<byte> WithEpochOf(RaftReplay replay, ReadOnlyMemory<byte> encoded)
     {

@@ -15,6 +15,9 @@ internal enum LoomRecoveryObstacle
     /// <summary>A quorum is left. Its members only have to be started, and nothing is lost.</summary>
     QuorumLeft,
 
-    /// <summary>Some members may hold more than the best directory (<see cref="LoomRecoveryPlan.Open"/>).</summary>
+    /// <summary>
+    /// Some members that are not accounted for may hold newer writes than the data directory that was chosen for the
+    /// recovery (<see cref="LoomRecoveryPlan.Open"/>).
+    /// </summary>
     OpenVoters,
 }

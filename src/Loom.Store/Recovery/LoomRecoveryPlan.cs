@@ -22,7 +22,8 @@ internal sealed record LoomRecoveryPlan
     public LoomSurvivor? Best { get; init; }
 
     /// <summary>
-    /// The directories that hold more than the best one, but were not chosen because they are damaged or out of date.
+    /// The data directories that hold more than the one chosen for the recovery, but were not chosen because they are
+    /// damaged or out of date.
     /// </summary>
     public IReadOnlyList<LoomSurvivor> PassedOver { get; init; } = [];
 
@@ -30,14 +31,15 @@ internal sealed record LoomRecoveryPlan
     public IReadOnlyList<string> Missing { get; init; } = [];
 
     /// <summary>
-    /// The names of the members, including standbys, of which no directory was examined, not even a damaged one. Any of
-    /// them may hold more than the best directory.
+    /// The names of the members, including standbys, of which no data directory was examined, not even a damaged one.
+    /// Any of them may hold more than the directory that was chosen for the recovery.
     /// </summary>
     public IReadOnlyList<string> NotExamined { get; init; } = [];
 
     /// <summary>
-    /// The names of the members that may hold more than the best directory. They have no usable directory here, and the
-    /// operator has not named them as lost. No cluster may start while this list is not empty.
+    /// The names of the members that may hold newer writes than the data directory that was chosen for the recovery.
+    /// They have no usable directory here, and the operator has not named them as lost. No cluster may start while this
+    /// list is not empty.
     /// </summary>
     public IReadOnlyList<string> Open { get; init; } = [];
 
@@ -53,7 +55,9 @@ internal sealed record LoomRecoveryPlan
     /// </summary>
     public bool HasQuorum { get; init; }
 
-    /// <summary>The revision up to which the best directory is known to hold every write.</summary>
+    /// <summary>
+    /// The revision up to which the data directory that was chosen for the recovery is known to hold every write.
+    /// </summary>
     public long CommittedRevision { get; init; }
 
     /// <summary>The reason why no new cluster may be started, if there is one.</summary>

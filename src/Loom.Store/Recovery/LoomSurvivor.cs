@@ -60,8 +60,8 @@ internal sealed record LoomSurvivor
     public long Epoch { get; init; }
 
     /// <summary>
-    /// The starts of members that the directory remembers, or null if they are not known. They reveal old copies of
-    /// other directories.
+    /// What this data directory has recorded about the starts of the cluster's members, or null if that is not known. A
+    /// comparison with it reveals that another directory is an old copy.
     /// </summary>
     public RaftStartsReport? Starts { get; init; }
 
@@ -77,7 +77,10 @@ internal sealed record LoomSurvivor
     /// </summary>
     public bool IsJoined { get; init; }
 
-    /// <summary>The other directories that were examined with it, on the same machine.</summary>
+    /// <summary>
+    /// The paths of the other surviving data directories that were examined together with this one, on the same
+    /// machine.
+    /// </summary>
     [JsonIgnore]
     public IReadOnlyList<string> Beside { get; init; } = [];
 

@@ -39,9 +39,9 @@ internal static class OldCopies
         one.Member == other.Member && (one.LastTerm, one.LastIndex).CompareTo((other.LastTerm, other.LastIndex)) < 0;
 
     /// <summary>
-    /// Returns whether another directory's configuration pins a different directory for this member. That happens when
-    /// two directories have joined for one place, and both have its id. Only voters are checked, because only a voter's
-    /// pin is surely committed.
+    /// Returns whether the configuration in <paramref name="other"/> ties the member of <paramref name="one"/> to a
+    /// different data directory. That happens when two directories have joined as the same member, and both have its
+    /// id. Only voters are checked, because only for a voter is that tie surely committed.
     /// </summary>
     private static bool IsNotPinned(LoomSurvivor one, LoomSurvivor other) =>
         one.Starts is { } own

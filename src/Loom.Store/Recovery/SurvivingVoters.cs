@@ -12,7 +12,9 @@ internal sealed class SurvivingVoters
     private readonly MemberId[] sound;
     private readonly MemberId[] starting;
 
-    /// <summary>Collects the configurations that the cluster may have had last.</summary>
+    /// <summary>
+    /// Collects the member configurations that a lost cluster may have had last, from its surviving data directories.
+    /// </summary>
     /// <param name="best">The directory from which a new cluster would start.</param>
     /// <param name="ranked">All directories that have a state, the one with the most recent log first.</param>
     public SurvivingVoters(LoomSurvivor best, LoomSurvivor[] ranked)
@@ -52,7 +54,9 @@ internal sealed class SurvivingVoters
             || (one.IsJoint && FurtherLosses.CanCommit(Before(one), sound))
         );
 
-    /// <summary>Returns the names of the voters that own none of these directories.</summary>
+    /// <summary>
+    /// Returns the names of the lost cluster's voters whose data directory is not among <paramref name="directories"/>.
+    /// </summary>
     public string[] VotersWithout(IEnumerable<LoomSurvivor> directories) =>
         NamesWithout(directories, static one => one.Voters);
 
@@ -81,9 +85,10 @@ internal sealed class SurvivingVoters
     }
 
     /// <summary>
-    /// Returns the configuration of the outgoing voters of a joint configuration. It assumes that a majority is enough
-    /// in two cases. One is that an outgoing voter is no longer a member, so its datacenter is unknown. The other is a
-    /// change of the goal, because one of the two goals asks for no more than a majority.
+    /// Returns the configuration of the old voters in a joint configuration, which is a change of members in progress.
+    /// It assumes that a majority is enough for a commit in two cases. One is that an old voter is no longer a member,
+    /// so its datacenter is unknown. The other is a change of the placement goal, because one of the two goals asks for
+    /// no more than a majority.
     /// </summary>
     private static Configuration Before(Configuration joint)
     {

@@ -27,7 +27,7 @@ internal sealed class DamagedRecord(RecordKey at, string place, long notedAt)
     }
 
     /// <summary>
-    /// All of the record but its value, or null if nothing is known about it apart from its damaged bytes.
+    /// All of the damaged record but its value, or null if nothing is known about it apart from its damaged bytes.
     /// </summary>
     public byte[]? Stub { get; set; }
 
@@ -37,7 +37,7 @@ internal sealed class DamagedRecord(RecordKey at, string place, long notedAt)
     /// <summary>A good copy of the record. It is empty until one is found.</summary>
     public ReadOnlyMemory<byte> Copy { get; set; }
 
-    /// <summary>Where the copy came from, for log messages.</summary>
+    /// <summary>Where the good copy of this damaged record came from, for log messages.</summary>
     public string Source { get; set; } = "";
 
     /// <summary>The time at which the other members are asked for a copy again, in milliseconds.</summary>
@@ -47,8 +47,8 @@ internal sealed class DamagedRecord(RecordKey at, string place, long notedAt)
     public bool IsAwaited { get; set; }
 
     /// <summary>
-    /// Whether the record's page is about to be reclaimed. The record must then be appended again, as a stub if there
-    /// is no copy.
+    /// Whether the disk space in which this damaged record lies is about to be reclaimed. The record must then be
+    /// appended again, without its value if there is no good copy.
     /// </summary>
     public bool MustMove { get; set; }
 

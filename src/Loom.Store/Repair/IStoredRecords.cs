@@ -11,20 +11,20 @@ internal interface IStoredRecords
     RecordRepair Repair { get; }
 
     /// <summary>
-    /// Reads an item without repairing it. Returns false if it is damaged, only a stub, or missing. Any thread may call
-    /// it, and it may wait for the disk.
+    /// Reads the stored bytes of a record, or of a part of a large one, without repairing them. Returns false if they
+    /// are damaged, lack their value, or are missing. Any thread may call it, and it may wait for the disk.
     /// </summary>
     bool TryReadIntact(RecordKey at, out ReadOnlyMemory<byte> stored);
 
     /// <summary>
-    /// Returns the stubs of records, made from what the store knows apart from their own bytes. Some records may be
-    /// missing from the result.
+    /// Returns all but the value (a stub) of each of these damaged records, from what the store knows apart from their
+    /// own bytes. Some records may be missing from the result.
     /// </summary>
     Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records);
 
     /// <summary>
-    /// Appends an item again, unless its space was already reclaimed. Returns false if the disk is full. Call it only
-    /// under the applier's lock.
+    /// Appends a repaired record, or a part of a large one, to the store again, unless its space was already reclaimed.
+    /// Returns false if the disk is full. Call it only under the applier's lock.
     /// </summary>
     bool TryRewrite(RecordKey at, ReadOnlySpan<byte> stored);
 

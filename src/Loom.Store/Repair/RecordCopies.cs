@@ -81,8 +81,8 @@ internal static class RecordCopies
     }
 
     /// <summary>
-    /// Passes the copies in an observer's offer to the repair. Returns the request for the next lost records after
-    /// those of the offer, or empty if there is nothing more to ask for.
+    /// Passes the copies of lost records that an observer has sent in <paramref name="offer"/> to the repair. Returns
+    /// the encoded request for the next lost records after those, or empty if there is nothing more to ask for.
     /// </summary>
     public static byte[] TakeOffer(RecordRepair repair, ReadOnlyMemory<byte> offer)
     {
@@ -145,8 +145,9 @@ internal static class RecordCopies
     }
 
     /// <summary>
-    /// Passes the copies in a response to <paramref name="take"/>, and returns for how many records the response has an
-    /// answer. It stops before a copy whose checksum is wrong.
+    /// Decodes the response to a request for <paramref name="asked"/> damaged records, and passes each copy in it to
+    /// <paramref name="take"/>. Returns for how many records the response has an answer. It stops before a copy whose
+    /// checksum is wrong, and <paramref name="isWhole"/> is then false.
     /// </summary>
     private static int Read(
         ReadOnlyMemory<byte> response,

@@ -19,8 +19,8 @@ namespace Loom.Store.Repair;
 internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<CopySource>?> sources, ILogger log)
 {
     /// <summary>
-    /// The number of queued records at which the store's background scans must wait. Readers need not wait, because
-    /// their number is bounded.
+    /// The number of damaged records in the repair queue at which the store's background scans must wait before they
+    /// add more. Readers need not wait, because their number is bounded.
     /// </summary>
     private const int MaxNoted = 50_000;
 
@@ -50,8 +50,8 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     private volatile bool lacksCopies;
 
     /// <summary>
-    /// The state that says which records are still needed. It is null until the store is in use, and nothing is written
-    /// before that.
+    /// The replicated state, which tells the repair which records are still needed. It is null until the store is in
+    /// use, and no repaired record is written before that.
     /// </summary>
     public IRecordOwner? Owner
     {
@@ -104,14 +104,14 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     }
 
     /// <summary>
-    /// Returns the lost records of which an observer may offer a copy. Only records with a known hash qualify, because
-    /// the observer may have another history.
+    /// Returns the positions of the lost records for which an observer may send a copy. Only records with a known hash
+    /// qualify, because the observer may hold other data at the same revision.
     /// </summary>
     public RecordKey[] Offerable() => [.. Lost().Where(IsVerifiable).Select(record => record.At)];
 
     /// <summary>
-    /// Takes a copy that an observer offers, which is written after the next fetch. Returns false if there is no memory
-    /// for more copies. Any thread may call it.
+    /// Accepts an observer's copy of a lost record, which is written to the store after the next search for copies.
+    /// Returns false if there is no memory for more copies. Any thread may call it.
     /// </summary>
     public bool TakeOffer(RecordKey at, ReadOnlyMemory<byte> copy)
     {
@@ -158,8 +158,8 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     }
 
     /// <summary>
-    /// Appends the fetched copies to the store, each between two batches of the applier. Only one thread may call it,
-    /// which need not be that of <see cref="Fetch"/>.
+    /// Appends the good copies that were fetched for damaged records to the store, each between two batches of the
+    /// applier. Only one thread may call it, which need not be that of <see cref="Fetch"/>.
     /// </summary>
     public void Write()
     {
@@ -256,7 +256,8 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     }
 
     /// <summary>
-    /// Accepts a copy of a record if it matches the record's stub. Returns false if no more copies fit into memory.
+    /// Accepts a copy of a damaged record, unless it differs from the hash that is known for that record.
+    /// <paramref name="source"/> says where it came from. Returns false if no more copies fit into memory.
     /// </summary>
     private bool Offer(DamagedRecord record, ReadOnlyMemory<byte> copy, string source)
     {
@@ -275,8 +276,8 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     }
 
     /// <summary>
-    /// Finds the keys of records that have no stub, which takes a walk over the whole index. A record that the index
-    /// lacks needs no repair.
+    /// Finds the keys of damaged records of which only the position is known, which takes a walk over the whole index.
+    /// A record that the index lacks needs no repair.
     /// </summary>
     private void Name(List<DamagedRecord> nameless)
     {

@@ -24,7 +24,10 @@ internal sealed class ClientSessions(IRaftNode node, TimeSpan timeout)
 
     private readonly SemaphoreSlim places = new(MaxUnderWay);
 
-    /// <summary>Opens a session that only a holder of the secret can use, and returns its id.</summary>
+    /// <summary>
+    /// Opens a session in which a remote client numbers its writes, so that a retry is applied only once. Only a holder
+    /// of <paramref name="secret"/> can use it. Returns its id.
+    /// </summary>
     /// <exception cref="LoomException">As for a write. A session that is never used does no harm, so a repeat is
     /// safe.</exception>
     public async ValueTask<long> OpenAsync(ReadOnlyMemory<byte> secret)

@@ -20,7 +20,10 @@ internal sealed class ClientWrite
     private readonly SessionOwner owner;
     private readonly ClientProposal place;
 
-    /// <summary>Creates an attempt from the secret and the numbers that a client has sent.</summary>
+    /// <summary>
+    /// Creates one attempt at a remote client's write, from the secret of the client's session and the numbers by which
+    /// a retry of the write is recognized.
+    /// </summary>
     /// <exception cref="LoomException">InvalidRequest, if the secret or the numbers are malformed.</exception>
     public ClientWrite(ReadOnlySpan<byte> secret, long session, long sequence, long floor)
     {
@@ -72,7 +75,10 @@ internal sealed class ClientWrite
         }
     }
 
-    /// <summary>Returns the session owner that a secret stands for, which is 128 bits of its SHA-256.</summary>
+    /// <summary>
+    /// Returns the id under which the cluster knows the owner of a client's session. It is 128 bits of the SHA-256 of
+    /// the client's secret.
+    /// </summary>
     /// <exception cref="LoomException">InvalidRequest, if the secret has the wrong length.</exception>
     public static SessionOwner OwnerOf(ReadOnlySpan<byte> secret)
     {

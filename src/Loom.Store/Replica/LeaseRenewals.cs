@@ -26,13 +26,16 @@ internal sealed class LeaseRenewals(
     TimeSpan? slow = null
 )
 {
-    /// <summary>The max number of entries that are under way, for all callers together.</summary>
+    /// <summary>
+    /// The max number of log entries with lease renewals that are proposed and not finished, for all callers together.
+    /// </summary>
     public const int MaxUnderWay = 16;
 
     private const int MaxUnderWayPerCaller = 4;
 
     /// <summary>
-    /// After an entry with at least this many leases, the next one waits a moment so that more can gather.
+    /// After a log entry that renews at least this many leases, the next one waits a moment so that more renewals can
+    /// gather.
     /// </summary>
     private const int LargeBatch = 16;
 
@@ -46,7 +49,8 @@ internal sealed class LeaseRenewals(
     private int underWay;
 
     /// <summary>
-    /// True if the last entry had several leases. The next renewal is then likely to be the first of several.
+    /// True if the last log entry that was sent renewed several leases. The next renewal is then likely to be the first
+    /// of several.
     /// </summary>
     private bool wasBatched;
 
@@ -106,8 +110,9 @@ internal sealed class LeaseRenewals(
     }
 
     /// <summary>
-    /// Counts an entry of this caller as under way, but sends it only after the work that the thread pool has already
-    /// queued. That work brings the other renewals of the same packet, which would otherwise wait for two entries.
+    /// Schedules a log entry with one caller's lease renewals, and counts it as under way. It is sent only after the
+    /// work that the thread pool has already queued. That work brings the other renewals of the same network packet,
+    /// which would otherwise wait for two entries.
     /// </summary>
     /// <returns>Always null, because the calling thread has nothing to send.</returns>
     private Batch? Gather(CallerQueue queue)
@@ -118,8 +123,8 @@ internal sealed class LeaseRenewals(
     }
 
     /// <summary>
-    /// Sends a batch, and then whatever has queued meanwhile, until nothing is left. It never throws: errors go to the
-    /// waiting callers.
+    /// Proposes a batch of lease renewals, and then whatever has queued meanwhile, until nothing is left. It never
+    /// throws: errors go to the waiting callers.
     /// </summary>
     private async Task SendAsync(Batch? first)
     {
@@ -175,8 +180,8 @@ internal sealed class LeaseRenewals(
     }
 
     /// <summary>
-    /// Notes that an entry of a queue has finished, and returns the batch of the caller whose turn is next. Returns
-    /// null if nothing is waiting, which ends the sending task.
+    /// Notes that a log entry with one caller's lease renewals has finished, and returns the renewals of the caller
+    /// that is next in line. Returns null if none are waiting, which ends the sending task.
     /// </summary>
     private Batch? Next(CallerQueue queue)
     {
@@ -211,7 +216,9 @@ internal sealed class LeaseRenewals(
         }
     }
 
-    /// <summary>Takes as many leases out of a queue as one entry may hold, the lowest ids first.</summary>
+    /// <summary>
+    /// Takes as many waiting lease renewals out of a caller's queue as one log entry may hold, the lowest ids first.
+    /// </summary>
     private Batch Take(CallerQueue queue)
     {
         SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> batch = queue.Waiting;
@@ -275,7 +282,9 @@ internal sealed class LeaseRenewals(
 
         public int UnderWay { get; set; }
 
-        /// <summary>The tick count, in milliseconds, at which the caller's newest entry was sent.</summary>
+        /// <summary>
+        /// The tick count, in milliseconds, at which this caller's newest batch of lease renewals was sent.
+        /// </summary>
         public long Since { get; private set; }
 
         public bool IsInTurn { get; set; }

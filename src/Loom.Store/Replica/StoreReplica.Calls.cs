@@ -135,9 +135,9 @@ internal sealed partial class StoreReplica
     }
 
     /// <summary>
-    /// Waits for the turn that holds the write back, reads the stored values on which its outcome depends, and then
-    /// admits it. An entry that needs a lost value would stop the applier of every member, so it must fail here and
-    /// never reach the log (rule S9).
+    /// Proposes a write after two checks. It waits for <paramref name="turn"/>, during which another process may change
+    /// the same keys, and reads the stored values on which the outcome depends. An entry that needs a lost value would
+    /// stop the applier of every member, so it must fail here and never reach the log (rule S9).
     /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ProposalResult> ProposeIfReadableAsync(
@@ -436,7 +436,8 @@ internal sealed partial class StoreReplica
             && !await maintenance.MakeRoomAsync(cost + reserve).ConfigureAwait(false)
         )
         {
-            // Only the reserve is reached, so we raise no alarm. It would also stop the writes that drain the backlog.
+            // A write that must leave a reserve, such as an enqueue, raises no alarm. The alarm would also stop the
+            // writes that drain the backlog.
             if (reserve > 0)
             {
                 throw Backlog.NoRoom(Machine.Current.Sizes.InUseBytes, maintenance.QuotaBytes);
@@ -448,8 +449,8 @@ internal sealed partial class StoreReplica
     }
 
     /// <summary>
-    /// Proposes a command without asking for space, waits until it is applied here, and records metrics and a trace. If
-    /// apply has refused the command, the refusal is thrown.
+    /// Proposes a command without checking the disk space or the quota, waits until it is applied here, and records
+    /// metrics and a trace. If the state machine has refused the command, the refusal is thrown.
     /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ProposalResult> ProposeCheckedAsync(

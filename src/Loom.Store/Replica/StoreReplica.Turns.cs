@@ -9,8 +9,8 @@ namespace Loom.Store.Replica;
 internal sealed partial class StoreReplica
 {
     /// <summary>
-    /// Joins the queue of turns if that is needed, and waits for the turn. <see cref="TurnRequest"/> describes the
-    /// result.
+    /// Queues a process for contended keys in the <c>TurnQueue</c> if that is needed, and waits until it may change
+    /// them. <see cref="TurnRequest"/> describes the result.
     /// </summary>
     private async ValueTask<ProposalResult> JoinTurnsAsync(
         Command join,

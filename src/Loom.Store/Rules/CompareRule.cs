@@ -82,7 +82,8 @@ internal static class CompareRule
         };
 
     /// <summary>
-    /// Compares each key by what the index knows. It collects the records of the other keys until a page is full.
+    /// A key visitor that tests a transaction's condition on each key of a range, by what the index knows. Where that
+    /// is not enough, it collects the records to read, until it has a page of them.
     /// </summary>
     private struct Page(Compare compare, IReadState state) : IKeyVisitor
     {
@@ -97,7 +98,10 @@ internal static class CompareRule
 
         public List<RecordKey>? Unread { get; private set; }
 
-        /// <summary>The key at which the next page starts, or null if this is the last page.</summary>
+        /// <summary>
+        /// The key at which the test of a condition continues after this page of keys, or null if this is the last
+        /// page.
+        /// </summary>
         public byte[]? Next { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)

@@ -13,7 +13,10 @@ namespace Loom.Store.Rules;
 /// </remarks>
 internal static class DecidingRecords
 {
-    /// <summary>Reads the deciding records of an encoded command, only to find out whether they are intact.</summary>
+    /// <summary>
+    /// Reads the stored values on which the outcome of an encoded command depends, only to find out whether they are
+    /// intact.
+    /// </summary>
     /// <exception cref="LoomException">One of the records is damaged.</exception>
     public static void Read(ReadOnlyMemory<byte> payload, in ReadView state)
     {
@@ -30,7 +33,9 @@ internal static class DecidingRecords
         }
     }
 
-    /// <summary>Reads the deciding records of a command, only to find out whether they are intact.</summary>
+    /// <summary>
+    /// Reads the stored values on which the outcome of a command depends, only to find out whether they are intact.
+    /// </summary>
     /// <exception cref="LoomException">One of the records is damaged.</exception>
     public static void Read(Command command, in ReadView state)
     {

@@ -12,7 +12,8 @@ namespace Loom.Store.Rules;
 internal sealed class DerivedWrites(StagedView state, KeyIndex index)
 {
     /// <summary>
-    /// The max number of gathered writes. With more, prefetched memory would leave the L1 cache before it is used.
+    /// The max number of writes to secondary indexes that are buffered, so that their keys are prefetched together.
+    /// With more, prefetched memory would leave the L1 cache before it is used.
     /// </summary>
     private const int MaxGathered = 64;
 
@@ -26,16 +27,23 @@ internal sealed class DerivedWrites(StagedView state, KeyIndex index)
         Delete,
     }
 
-    /// <summary>Puts an empty value. A key that exists gets a new revision.</summary>
+    /// <summary>
+    /// Buffers a put of an empty value to a key that belongs to a secondary index. A key that exists gets a new
+    /// revision.
+    /// </summary>
     public void Put(ReadOnlyMemory<byte> key) => Gather(new(WriteKind.Put, key, default));
 
     public void PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
         Gather(new(WriteKind.PutIfAbsent, key, value));
 
-    /// <summary>Deletes a key if it exists.</summary>
+    /// <summary>
+    /// Buffers the delete of a key that belongs to a secondary index, which does nothing if the key does not exist.
+    /// </summary>
     public void Delete(ReadOnlyMemory<byte> key) => Gather(new(WriteKind.Delete, key, default));
 
-    /// <summary>Stages all gathered writes.</summary>
+    /// <summary>
+    /// Adds all buffered writes to secondary indexes to the changes of the log entry that is being applied.
+    /// </summary>
     public void Flush()
     {
         index.Expect(hashes.AsSpan(0, gathered.Count));
@@ -47,7 +55,7 @@ internal sealed class DerivedWrites(StagedView state, KeyIndex index)
         gathered.Clear();
     }
 
-    /// <summary>Drops the writes that a refused command has left behind.</summary>
+    /// <summary>Drops the buffered writes to secondary indexes that a refused command has left behind.</summary>
     public void Discard() => gathered.Clear();
 
     private void Gather(Write write)

@@ -23,13 +23,18 @@ internal sealed class DuplicateKeys
     private readonly List<ReadOnlyMemory<byte>> putKeys = [];
     private readonly List<KeyRange> deleteRanges = [];
 
-    /// <summary>The rank of each put's key. Equal keys have the same rank.</summary>
+    /// <summary>
+    /// The key of each put in the transaction, as its rank in key order. Equal keys have the same rank.
+    /// </summary>
     private int[] puts = [];
 
-    /// <summary>The range of ranks that each delete covers.</summary>
+    /// <summary>The keys that each delete in the transaction covers, as a range of ranks in key order.</summary>
     private (int From, int To)[] deletes = [];
 
-    /// <summary>The number of active puts for each rank.</summary>
+    /// <summary>
+    /// For each key, by its rank in key order, how many puts the check has counted that may run together with the
+    /// current one.
+    /// </summary>
     private int[] putCounts = [];
     private RankCounts deleteCounts = new(0);
 
@@ -39,8 +44,8 @@ internal sealed class DuplicateKeys
         (MayMeet(transaction.Success) || MayMeet(transaction.Failure)) && new DuplicateKeys().Find(transaction);
 
     /// <summary>
-    /// A quick test that returns false for most lists: those that delete no range, and whose written keys all have
-    /// different hashes.
+    /// Returns false if a list of operations surely writes no key twice, because it deletes no range and its written
+    /// keys all have different hashes. This quick test settles most lists.
     /// </summary>
     private static bool MayMeet(IReadOnlyList<Operation> operations)
     {
@@ -199,8 +204,8 @@ internal sealed class DuplicateKeys
     }
 
     /// <summary>
-    /// Returns whether a put of a branch collides with an active write, or with another write of the branch. It leaves
-    /// all writes of the branch active.
+    /// Returns whether a branch of a transaction writes a key twice, within itself or together with the writes that
+    /// were counted before. It leaves all writes of the branch counted.
     /// </summary>
     private bool Meets(Branch branch)
     {
@@ -226,7 +231,8 @@ internal sealed class DuplicateKeys
     }
 
     /// <summary>
-    /// Returns whether either of two branches that exclude each other has a collision. It leaves both active.
+    /// Returns whether either branch of a nested transaction writes a key twice. The two may write the same key,
+    /// because only one runs. It leaves the writes of both counted.
     /// </summary>
     private bool Meets(Branch success, Branch failure)
     {
@@ -268,8 +274,8 @@ internal sealed class DuplicateKeys
     }
 
     /// <summary>
-    /// One list of operations, as ranges of the gathered puts and deletes. Its own come first, and then the nested
-    /// ones.
+    /// The success or failure branch of a transaction, as ranges in the lists of all its puts and deletes. The branch's
+    /// own writes come first, and then those of nested transactions.
     /// </summary>
     private sealed class Branch
     {
@@ -293,7 +299,8 @@ internal sealed class DuplicateKeys
     }
 
     /// <summary>
-    /// Counts how many active deletes cover each rank. It is a Fenwick tree of the differences between neighbours.
+    /// Counts how many of a transaction's deletes cover each key, given by its rank in key order. It is a Fenwick tree
+    /// of the differences between neighbours.
     /// </summary>
     private sealed class RankCounts(int ranks)
     {

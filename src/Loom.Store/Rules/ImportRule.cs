@@ -18,7 +18,8 @@ internal static class ImportRule
     private const long MaxRevision = long.MaxValue / 2;
 
     /// <summary>
-    /// Returns the code with which a running import refuses a command, or 0. Logins, users and alarms keep working.
+    /// Returns the error code with which a command is refused while data is being imported from etcd, or 0 if it may
+    /// pass. Logins, users and alarms keep working.
     /// </summary>
     public static LoomErrorCode Stops(ImportState? import, Command command) =>
         import is null
@@ -60,8 +61,8 @@ internal static class ImportRule
         );
 
     /// <summary>
-    /// Returns whether a record above the compacted revision may come next. There must be no gaps, because watches need
-    /// every revision, and the index derives a key's older versions from its newest one.
+    /// Returns whether a record from etcd that is above the compacted revision may be imported next. There must be no
+    /// gaps, because watches need every revision, and the index derives a key's older versions from its newest one.
     /// </summary>
     /// <param name="record">The record.</param>
     /// <param name="next">The position that follows the previous record.</param>

@@ -15,7 +15,8 @@ namespace Loom.Store.Rules;
 internal static class IndexRule
 {
     /// <summary>
-    /// Stages the changes of the indexes. Returns the code with which the whole command must be refused, or 0.
+    /// Adds the changes of secondary indexes that follow from a command's writes to those writes. Returns the error
+    /// code with which the whole command must be refused, or 0.
     /// </summary>
     /// <param name="state">The state, with the command's own writes staged.</param>
     /// <param name="mayRefuse">False for the end of a lease, which must succeed whatever keys it has.</param>
@@ -76,7 +77,8 @@ internal static class IndexRule
     }
 
     /// <summary>
-    /// Returns whether the command concerns any index. Most commands do not, and allocate almost nothing here.
+    /// Returns whether the writes of the command that is being applied concern any secondary index. Most commands do
+    /// not, and allocate almost nothing here.
     /// </summary>
     private static bool TouchesIndexes(StagedView state)
     {

@@ -37,7 +37,8 @@ internal static class LeaseKeysRule
     }
 
     /// <summary>
-    /// Returns how many keys each such lease gains or loses, in the order of the ids, or null if none does.
+    /// Returns, by lease id, how many keys the current log entry adds to or takes from each lease that ends with its
+    /// last key. Returns null if it changes no such lease.
     /// </summary>
     private static SortedDictionary<long, int>? CountMoves(StagedView state)
     {

@@ -105,7 +105,10 @@ internal static class RangeReads
         return (walk.Chosen, walk.Count);
     }
 
-    /// <summary>Reads the pairs of the chosen keys, and adds them in the same order.</summary>
+    /// <summary>
+    /// Reads the key-value pairs of the keys that a query has selected, and adds them to <paramref name="pairs"/> in
+    /// the same order.
+    /// </summary>
     public static void Read<TState>(RangeQuery query, IEnumerable<ChosenKey> chosen, TState state, List<KeyValue> pairs)
         where TState : IReadState
     {
@@ -172,10 +175,16 @@ internal static class RangeReads
         }
     }
 
-    /// <summary>Walks the index until a page is full or the limit is reached.</summary>
+    /// <summary>
+    /// A key visitor that adds the keys of a range to a <see cref="ResponsePage"/>, until that is full or the query's
+    /// limit is reached.
+    /// </summary>
     private struct Walk(ResponsePage page, bool isKeysOnly, long limit) : IKeyVisitor
     {
-        /// <summary>The key with which the page became full. It is null if the range has ended first.</summary>
+        /// <summary>
+        /// The key at which the walk stopped because its <see cref="ResponsePage"/> became full. It is null if the
+        /// range has ended first.
+        /// </summary>
         public byte[]? Last { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)

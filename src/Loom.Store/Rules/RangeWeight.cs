@@ -10,8 +10,8 @@ namespace Loom.Store.Rules;
 internal static class RangeWeight
 {
     /// <summary>
-    /// Returns the estimate for a query. If a sort decides which keys pass the limit, each is assumed to be as large as
-    /// the largest.
+    /// Estimates the bytes of memory that the response to a range query takes. If a sort decides which keys pass the
+    /// limit, each is assumed to be as large as the largest.
     /// </summary>
     public static long Of(RangeQuery query, in ReadView state)
     {
@@ -30,7 +30,9 @@ internal static class RangeWeight
         return Math.Min(cut, scale.Bytes) + (isChosen ? scale.Keys * RangeReads.ChosenBytes : 0);
     }
 
-    /// <summary>Returns the estimate for a read-only transaction, which is that of its larger branch.</summary>
+    /// <summary>
+    /// Estimates the bytes of memory that the response to a read-only transaction takes, by its larger branch.
+    /// </summary>
     public static long Of(Transaction transaction, in ReadView state) =>
         Math.Max(Of(transaction.Success, state), Of(transaction.Failure, state));
 

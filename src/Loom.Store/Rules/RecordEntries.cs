@@ -26,7 +26,8 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     private bool isTooLong;
 
     /// <summary>
-    /// Makes the entries of a record follow what the command has done to it. Returns a refusal, or 0.
+    /// Updates the secondary index entries of a typed record, given by its key, after the current command has put or
+    /// deleted it. Returns the error code of a refusal, or 0.
     /// </summary>
     /// <remarks>
     /// The writes go to <see cref="StagedView.Derived"/>, which the caller flushes after the last record.
@@ -117,8 +118,8 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         kind is IndexedWrite.Correction or IndexedWrite.Reindex || (kind == IndexedWrite.Declared && !index.IsEnforced);
 
     /// <summary>
-    /// Updates the entries of one record in one index, and returns its values there afterwards, as
-    /// <see cref="PackedParts"/>.
+    /// Updates the entries of one typed record in one secondary index, and returns the values under which it is indexed
+    /// afterwards, as <see cref="PackedParts"/>.
     /// </summary>
     /// <param name="index">The index.</param>
     /// <param name="id">The record's id.</param>
@@ -156,7 +157,8 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// Deletes the entries of the values that are in <paramref name="old"/>, and not in <paramref name="next"/>.
+    /// Deletes a record's entries in a secondary index for the values that it had in <paramref name="old"/>, and no
+    /// longer has in <paramref name="next"/>.
     /// </summary>
     private void DeleteGone(
         IndexState index,
@@ -184,8 +186,8 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// Adds the entry of a value unless it exists. Even a value in the old list may lack its entry, because the index
-    /// may have been dropped and defined again.
+    /// Adds the entry for a record's value to a secondary index, unless it exists. Even a value that the record had
+    /// before may lack its entry, because the index may have been dropped and defined again.
     /// </summary>
     private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> value, in IndexedValues put)
     {
@@ -218,7 +220,10 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         }
     }
 
-    /// <summary>Returns a key that is about to be put, and notes whether it is too long.</summary>
+    /// <summary>
+    /// Returns <paramref name="key"/>, which is about to be put for a secondary index, unchanged, and notes whether it
+    /// exceeds the max length of a key.
+    /// </summary>
     private byte[] Checked(byte[] key)
     {
         isTooLong |= key.Length > OperationLimits.MaxKeyBytes;
@@ -226,8 +231,9 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// Returns whether another record has a unique value. While a deployment changes a unique index, the old servers
-    /// still write into its old form, which has the same name. So the value must be free in both.
+    /// Returns whether another record already has this value in a unique index. While a deployment changes a unique
+    /// index, the old servers still write into its old form, which has the same name. So the value must be free in
+    /// both.
     /// </summary>
     private bool IsTaken(NewUniqueValue wanted)
     {
@@ -249,9 +255,10 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// Returns whether an enforced index has pending records that the writer has not seen. Those are then only a few,
-    /// written by an operator. Before the index is enforced they do not count, because old servers add them all the
-    /// time, and the new servers would never get a write through.
+    /// Returns whether an enforced index lacks records that were written without it after the revision
+    /// <paramref name="seen"/>, which the writer has checked. Those are then only a few, written by an operator. Before
+    /// the index is enforced they do not count, because old servers add them all the time, and the new servers would
+    /// never get a write through.
     /// </summary>
     private bool HasUnseenPending(IndexState index, long seen) =>
         index.IsEnforced

@@ -31,7 +31,10 @@ internal static class RequestChecks
         "a lease lives at least one second. Ask for more"
     );
 
-    /// <summary>Runs both steps, as apply does. Returns the first fault, or null.</summary>
+    /// <summary>
+    /// Checks that a command is well formed and writes no key twice, as is done when it is applied. Returns the first
+    /// fault, or null.
+    /// </summary>
     public static RequestError? Check(Command command) => CheckForm(command) ?? CheckKeys(command);
 
     /// <summary>Returns a fault if the command is a transaction that writes a key twice, or else null.</summary>

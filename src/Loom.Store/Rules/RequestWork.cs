@@ -32,7 +32,10 @@ internal ref struct RequestWork(ReadView state)
     private long largestDelete;
     private int reads;
 
-    /// <summary>Returns whether a command is within both limits.</summary>
+    /// <summary>
+    /// Returns whether applying a command stays within the limits on the keys that it looks at, and on the bytes of
+    /// records that it reads.
+    /// </summary>
     public static bool Allows(Command command, in ReadView state) =>
         command switch
         {
@@ -190,7 +193,7 @@ internal ref struct RequestWork(ReadView state)
 
         public long Bytes { get; private set; } = bytes;
 
-        /// <summary>The number of keys that the limit still lets through, or 0 if there is no limit.</summary>
+        /// <summary>How many more keys the limit of the range query allows, or 0 if the query has no limit.</summary>
         public long Left { get; private set; } = limit;
 
         public List<RecordKey>? Unknown { get; private set; }

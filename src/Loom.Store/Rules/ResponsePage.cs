@@ -35,7 +35,10 @@ internal sealed class ResponsePage(bool isKeysOnly)
 
     public int Count => known is null ? places.Count : known.Count;
 
-    /// <summary>Adds the next key. Returns false if the page is full with it.</summary>
+    /// <summary>
+    /// Adds the next key of a response to those whose records are read together. Returns false if no more keys fit
+    /// after it.
+    /// </summary>
     /// <param name="head">The key's version.</param>
     /// <param name="key">The key's bytes if the response needs no record (<see cref="KeyIfAll"/>), and otherwise
     /// null.</param>
@@ -72,15 +75,16 @@ internal sealed class ResponsePage(bool isKeysOnly)
     }
 
     /// <summary>
-    /// Returns a copy of the key if the index has all that a response without values needs, or else null. That takes a
-    /// newest version without a lease, because the index knows only of the newest whether it has one.
+    /// Returns a copy of <paramref name="key"/> if a keys-only response can be made without reading the key's record,
+    /// or else null. That needs a newest version without a lease, because the index knows only of the newest whether it
+    /// has one.
     /// </summary>
     public static byte[]? KeyIfAll(bool isKeysOnly, ReadOnlySpan<byte> key, in KeyHead head) =>
         isKeysOnly && head.IsKnown && head.Mark is { Bytes: > 0, HasLease: false } ? key.ToArray() : null;
 
     /// <summary>
-    /// Reads the pairs of the page into a list, and empties the page. Their size is charged to the response before they
-    /// are read, as far as the index knows it.
+    /// Reads the key-value pairs of the collected keys into <paramref name="pairs"/>, and forgets those keys. Their
+    /// size counts against the memory limit of the response before they are read, as far as the index knows it.
     /// </summary>
     public void MoveTo<TState>(TState state, List<KeyValue> pairs)
         where TState : IReadState

@@ -249,7 +249,8 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     }
 
     /// <summary>
-    /// Returns the indexed values that the entry's put of a key has brought. Call it only after all puts are staged.
+    /// Returns the values for secondary indexes that came with the current log entry's put of a key. Call it only after
+    /// all puts of the entry are staged.
     /// </summary>
     public IndexedValues IndexedValuesOf(ReadOnlyMemory<byte> key)
     {
@@ -286,7 +287,10 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return keys;
     }
 
-    /// <summary>Returns the first key of a range that was live before the entry, or null if there was none.</summary>
+    /// <summary>
+    /// Returns the first key of a range that existed before the log entry that is being applied, or null if there was
+    /// none.
+    /// </summary>
     public byte[]? FirstKeyBefore(KeyRange range)
     {
         FirstKey first = default;

@@ -8,7 +8,7 @@ namespace Loom.Store.Rules;
 /// </summary>
 /// <remarks>
 /// <para>The log holds commands, and not their effects. Each replica computes those, so all must reach exactly the
-/// same result, also when they replay the log after a restart. That is why the decision is a pure function of the state
+/// same result, also when they replay the log after a restart. That is why the decision depends only on the state
 /// and the command: it uses no clock and no random number, and time comes only from the entry (rule T4).</para>
 /// <para>Deciding is separate from changing. The rules only <i>stage</i> changes in the <see cref="WriteBatch"/> of a
 /// <see cref="StagedView"/>, and <c>AppliedState</c> installs them afterwards. So a command that is refused halfway

@@ -169,7 +169,10 @@ internal static class TransactionRule
         });
     }
 
-    /// <summary>Runs the operations of the chosen branch. Returns the code of a refusal, or 0.</summary>
+    /// <summary>
+    /// Runs the operations of the branch that a transaction's conditions have chosen, which <paramref name="path"/>
+    /// gives at the position <paramref name="at"/>. Returns the error code of a refusal, or 0.
+    /// </summary>
     private static LoomErrorCode Run(
         Transaction transaction,
         IReadState reads,

@@ -55,11 +55,14 @@ internal sealed class WriteBatch
     public IReadOnlyList<TokenUse> Tokens { get; set; } = [];
 
     /// <summary>
-    /// True if the entry is a step of an import. <see cref="Import"/> then replaces the state of the import.
+    /// True if the log entry is a step of an import from etcd. <see cref="Import"/> then replaces the stored progress
+    /// of that import.
     /// </summary>
     public bool SetsImport { get; private set; }
 
-    /// <summary>The state of the import after the entry, or null if the import has finished.</summary>
+    /// <summary>
+    /// The progress of the import from etcd after this log entry, or null if the import has finished.
+    /// </summary>
     public ImportState? Import { get; private set; }
 
     /// <summary>True if one of the changes is a tombstone.</summary>
@@ -75,7 +78,10 @@ internal sealed class WriteBatch
     /// <summary>The revision after the changes so far.</summary>
     public long Revision => importedRevision ?? (changes.Count > 0 ? BeginRevision + 1 : BeginRevision);
 
-    /// <summary>Empties the batch for the next entry, which starts at this revision.</summary>
+    /// <summary>
+    /// Discards the changes of the previous log entry, to collect those of the next. <paramref name="revision"/> is the
+    /// store's revision before that entry.
+    /// </summary>
     public void Begin(long revision)
     {
         Discard();
@@ -119,7 +125,10 @@ internal sealed class WriteBatch
 
     public void SetImport(ImportState? import) => (SetsImport, Import) = (true, import);
 
-    /// <summary>Sets the store's revision after the entry. Only an import does that.</summary>
+    /// <summary>
+    /// Sets the revision that the store has after this log entry. Only an import from etcd does that, because it brings
+    /// its own revisions.
+    /// </summary>
     public void MoveTo(long revision) => importedRevision = revision;
 
     /// <summary>Finds the newest staged change of a key.</summary>

@@ -5,16 +5,26 @@ using Loom.Raft;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>The kind of a frame in a backup archive. The numbers are stored in files: never renumber.</summary>
+/// <summary>
+/// The kind of a frame, which is one checksummed section of a backup file. The numbers are stored in files: never
+/// renumber.
+/// </summary>
 internal enum BackupFrameKind : byte
 {
-    /// <summary>The first frame, with the snapshot's description of itself (<c>SnapshotManifestCodec</c>).</summary>
+    /// <summary>
+    /// The first section of a backup file, with the snapshot's description of itself (<c>SnapshotManifestCodec</c>).
+    /// </summary>
     Manifest = 1,
 
-    /// <summary>A chunk of the state and its cursor (<see cref="StateChunkCodec"/>).</summary>
+    /// <summary>
+    /// A section of a backup file with a chunk of records, and the position in the snapshot at which the chunk ends
+    /// (<see cref="StateChunkCodec"/>).
+    /// </summary>
     Chunk = 2,
 
-    /// <summary>The last frame, with the number of chunks and their total size.</summary>
+    /// <summary>
+    /// The last section of a backup file, with the number of its chunks of records and their total size.
+    /// </summary>
     End = 3,
 }
 
@@ -43,7 +53,10 @@ internal static class BackupArchive
 
     public const int MaxCursorBytes = 256;
 
-    /// <summary>The maximum size of a chunk, which has space for the largest record and the rest of a chunk.</summary>
+    /// <summary>
+    /// The maximum size of a chunk of records in a backup file, in bytes. It has space for the largest record and the
+    /// rest of a chunk.
+    /// </summary>
     public const int MaxChunkBytes = 20 * 1024 * 1024;
 
     private const uint Magic = 0x4B42_4D4C;

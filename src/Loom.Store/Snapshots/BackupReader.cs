@@ -33,7 +33,7 @@ internal sealed class BackupReader : IDisposable
 
     public StateHeader Header { get; private set; } = default!;
 
-    /// <summary>Bytes read so far.</summary>
+    /// <summary>The number of bytes of the backup that were read so far.</summary>
     public long Position { get; private set; }
 
     /// <summary>The SHA-256 of the archive. It is empty until <see cref="NextAsync"/> has returned null.</summary>
@@ -61,8 +61,8 @@ internal sealed class BackupReader : IDisposable
     }
 
     /// <summary>
-    /// Returns the next chunk, or null once the end is reached and the whole archive is verified. The next call reuses
-    /// the chunk's memory.
+    /// Returns the backup's next chunk of records, or null once the end is reached and the whole backup is verified.
+    /// The next call reuses the chunk's memory.
     /// </summary>
     /// <exception cref="RaftException">Corruption: the archive is damaged.</exception>
     public async ValueTask<StateChunk?> NextAsync()
@@ -102,7 +102,9 @@ internal sealed class BackupReader : IDisposable
     }
 
     /// <summary>
-    /// Reads and verifies one frame. It leaves the frame's cursor and body in the buffer, and returns their lengths.
+    /// Reads and verifies the next checksummed section of the backup, whose body may have <paramref name="limit"/>
+    /// bytes. It leaves the section's cursor (its position in the snapshot) and its body in the buffer, and returns
+    /// their lengths.
     /// </summary>
     private async ValueTask<(BackupFrameKind Kind, int Cursor, int Length)> ReadFrameAsync(int limit)
     {

@@ -39,7 +39,9 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
         + BackupArchive.Alignment
         + BackupArchive.DigestBytes;
 
-    /// <summary>Returns the next piece, or empty after the last one. It reuses the previous piece's memory.</summary>
+    /// <summary>
+    /// Returns the next bytes of the backup, or empty after the last. It reuses the memory of the previous result.
+    /// </summary>
     /// <exception cref="RaftException">The state can no longer be read (<see cref="IStateSnapshot.Read"/>).</exception>
     public ReadOnlyMemory<byte> Next()
     {

@@ -15,7 +15,10 @@ namespace Loom.Store.Snapshots;
 /// </remarks>
 internal sealed class ReadPlan(StateGeneration generation, MachineState state)
 {
-    /// <summary>The number of versions that one step plans, which takes a few milliseconds.</summary>
+    /// <summary>
+    /// The number of versions that one step sorts into the order in which a snapshot reads them. A step takes a few
+    /// milliseconds.
+    /// </summary>
     public const int StepVersions = 32_768;
 
     private const int BlockBits = 20;
@@ -25,12 +28,14 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
     private VersionPages? pages;
     private Block[]? blocks;
 
-    /// <summary>The number of steps that are done.</summary>
+    /// <summary>How many steps were done so far to list the snapshot's versions in disk order.</summary>
     public int Steps { get; private set; }
 
     public bool IsComplete => blocks is not null;
 
-    /// <summary>The number of blocks, or 0 until the plan is complete.</summary>
+    /// <summary>
+    /// The number of blocks of the record store in which the snapshot's records lie, or 0 until they are all listed.
+    /// </summary>
     public int Blocks => blocks?.Length ?? 0;
 
     public void Step()
@@ -56,7 +61,8 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
     }
 
     /// <summary>
-    /// Returns the records of a block in disk order. Each lies at <paramref name="start"/> plus its offset.
+    /// Returns the snapshot's records that lie in one block of the record store, in disk order. Each lies at
+    /// <paramref name="start"/> plus its offset.
     /// </summary>
     public ReadOnlySpan<PlannedRecord> RecordsOf(int number, out long start)
     {
@@ -99,7 +105,10 @@ internal readonly struct PlannedRecord(RecordKey at, bool isNewest) : IComparabl
     /// <inheritdoc cref="StateRecord.IsNewest"/>
     public bool IsNewest => (subAndNewest & 1) != 0;
 
-    /// <summary>The distance from the start of the block to the record's place in the store.</summary>
+    /// <summary>
+    /// Where the record lies in the record store, relative to the start of the block into which the
+    /// <see cref="ReadPlan"/> has grouped it.
+    /// </summary>
     public int Offset { get; init; }
 
     public int CompareTo(PlannedRecord other) =>

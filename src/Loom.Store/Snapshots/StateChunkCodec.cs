@@ -36,7 +36,10 @@ internal sealed class StateChunkCodec
     /// <summary>The size so far of the chunk that is being written.</summary>
     public int Bytes => buffer.WrittenCount;
 
-    /// <summary>Starts the chunk that follows a cursor. It overwrites the previous chunk's memory.</summary>
+    /// <summary>
+    /// Starts to encode the chunk of a snapshot's records that follows the cursor <paramref name="after"/>, at which
+    /// the previous chunk ended. It overwrites that chunk's memory.
+    /// </summary>
     public void Begin(ReadOnlySpan<byte> after)
     {
         buffer.ResetWrittenCount();

@@ -31,7 +31,9 @@ internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
     /// <summary>The number of live keys that have arrived as stubs, because their values are lost (rule S9).</summary>
     public long LostValues { get; private set; }
 
-    /// <summary>Verifies the next chunk, and passes its records to the sink.</summary>
+    /// <summary>
+    /// Verifies the next chunk of a snapshot or backup, and passes its records to the <see cref="StateSink"/>.
+    /// </summary>
     /// <exception cref="RaftException">The chunk is damaged, or a newer version made it. None of its records was passed
     /// on.</exception>
     /// <exception cref="LoomException">The sink has failed. It may have received a part of the chunk.</exception>

@@ -65,8 +65,8 @@ internal sealed class StateSnapshot(
     }
 
     /// <summary>
-    /// Ends the capture, so that its versions may be trimmed. Later reads fail with this reason. Any thread may call
-    /// it.
+    /// Ends this snapshot, so that compaction may free the versions that it holds. Later reads fail with the text
+    /// <paramref name="why"/>. Any thread may call it.
     /// </summary>
     public void End(string why) => Volatile.Write(ref ended, why);
 
@@ -83,8 +83,9 @@ internal sealed class StateSnapshot(
         cursor.Block == StateCursor.Planning ? cursor.Next <= plan.Steps : plan.IsComplete;
 
     /// <summary>
-    /// Runs one step of planning. Each step but the last yields a chunk without records, so that the receiver keeps
-    /// hearing from this member.
+    /// Does one step of listing the snapshot's records in disk order, and returns the cursor at which the transfer
+    /// continues. Each step but the last yields a chunk without records, so that the receiver keeps hearing from this
+    /// member.
     /// </summary>
     private StateCursor? Plan(ReadPlan plan, StateCursor cursor, int maxBytes)
     {
@@ -102,8 +103,8 @@ internal sealed class StateSnapshot(
     }
 
     /// <summary>
-    /// Adds records to the chunk until it is full, but at least one. Returns the cursor after them, or null if no
-    /// record is left.
+    /// Adds the snapshot's records from <paramref name="cursor"/> on to the chunk that is being written, up to
+    /// <paramref name="maxBytes"/> but at least one. Returns the cursor after them, or null if no record is left.
     /// </summary>
     private StateCursor? Take(ReadPlan plan, StateCursor cursor, int maxBytes)
     {

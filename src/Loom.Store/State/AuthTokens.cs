@@ -159,9 +159,9 @@ internal sealed class AuthTokens
     }
 
     /// <summary>
-    /// Returns the tokens that were used here and that the log has not named for <paramref name="milliseconds"/>, so
-    /// that other members may not know of the use. Each is returned again until the log names it. Invalid tokens are
-    /// left out: no member accepts them, so they would fill every result.
+    /// Returns the login tokens that were used here and that no log entry has reported as used for
+    /// <paramref name="milliseconds"/>, so that other members may not know of the use. Each is returned again until an
+    /// entry reports it. Invalid tokens are left out: no member accepts them, so they would fill every result.
     /// </summary>
     public List<TokenUse> Unnamed(AuthState auth, long now, long milliseconds, int most)
     {
@@ -202,13 +202,14 @@ internal sealed class AuthTokens
         public long NamedTime { get; } = namedTime;
 
         /// <summary>
-        /// The local time of the last use here, in milliseconds. It is Unstamped if there was none since the log named
-        /// the token.
+        /// The local time at which this login token was last used here, in milliseconds. It is <c>Unstamped</c> if it
+        /// was not used since a log entry last reported it.
         /// </summary>
         public long UsedAt { get; set; } = Unstamped;
 
         /// <summary>
-        /// The local time at which the log last named the token, in milliseconds. It is Unstamped until the next sweep.
+        /// The local time at which a log entry last reported this login token as issued or used, in milliseconds. It is
+        /// <c>Unstamped</c> until the next <c>Sweep</c>.
         /// </summary>
         public long NamedAt { get; set; } = Unstamped;
 

@@ -17,7 +17,10 @@ internal sealed class CompactedDeletes(long compactRevision)
 {
     private readonly Dictionary<ulong, RecordKey> newest = [];
 
-    /// <summary>Remembers the record if it is a delete before the compacted revision.</summary>
+    /// <summary>
+    /// Remembers a stored record if it is a delete before the compacted revision, so that a start can skip it and the
+    /// earlier versions of its key.
+    /// </summary>
     public void Note(RecordKey at, in RecordHeader header)
     {
         if (at.Sub < 0 || at.Main >= compactRevision || !header.IsTombstone)
@@ -37,7 +40,8 @@ internal sealed class CompactedDeletes(long compactRevision)
     }
 
     /// <summary>
-    /// Returns whether the record is such a delete, or comes before one of its key. No read can reach it then.
+    /// Returns whether a record is a known delete before the compacted revision, or an earlier version of such a
+    /// deleted key. No read can reach it then.
     /// </summary>
     public bool Covers(RecordKey at, ReadOnlySpan<byte> key) =>
         at.Main < compactRevision

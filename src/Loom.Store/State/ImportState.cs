@@ -2,7 +2,7 @@ using Loom.Raft;
 
 namespace Loom.Store.State;
 
-/// <summary>The state of an import that has started and not finished.</summary>
+/// <summary>The progress of an import from etcd that has started and not finished.</summary>
 /// <remarks>
 /// <para>It is encoded little-endian:</para>
 /// <code>

@@ -59,13 +59,18 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     public long ExpectedRecords => named.Records;
 
-    /// <summary>The index, after <see cref="Finish"/>.</summary>
+    /// <summary>The rebuilt key index, which is available after <see cref="Finish"/>.</summary>
     public KeyIndex Index { get; private set; } = null!;
 
-    /// <summary>The leases with their keys, after <see cref="Finish"/>.</summary>
+    /// <summary>
+    /// The rebuilt table of the leases with their keys, which is available after <see cref="Finish"/>.
+    /// </summary>
     public LeaseTable Leases { get; private set; } = null!;
 
-    /// <summary>The sums over the records that the index refers to (rule S5).</summary>
+    /// <summary>
+    /// The hash, count and size of the records that the rebuilt index refers to, by which the state is verified (rule
+    /// S5).
+    /// </summary>
     public ContentLoader Content { get; } = new();
 
     public bool WantsPreview => compactRevision > 0;
@@ -230,8 +235,8 @@ internal sealed class IndexRebuild : IRecordRebuild
     }
 
     /// <summary>
-    /// Keeps an older change of a key, unless it was replaced at or below the compacted revision. No read can reach
-    /// such a change, so it gets no memory.
+    /// Adds a loaded change to the older changes of its key, unless the version <paramref name="newer"/> has replaced
+    /// it at or below the compacted revision. No read can reach such a change, so it gets no memory.
     /// </summary>
     private void KeepOlder(ref KeyState key, KeyChange change, RecordMark mark, RecordKey newer)
     {
@@ -244,7 +249,9 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     private ReadOnlySpan<byte> KeyOf(int id) => loader.KeyOf(id);
 
-    /// <summary>Collects the changes of a key in <c>gathered</c>, oldest first and without duplicates.</summary>
+    /// <summary>
+    /// Collects all loaded changes of a key in the field <c>gathered</c>, oldest first and without duplicates.
+    /// </summary>
     private void Gather(in KeyState key)
     {
         gathered.Clear();
@@ -283,7 +290,8 @@ internal sealed class IndexRebuild : IRecordRebuild
     }
 
     /// <summary>
-    /// Returns how many of the oldest gathered changes a compaction drops (<see cref="KeyIndex.Compact"/>).
+    /// Returns how many of the oldest changes of the key that is being rebuilt are compacted, and must be left out of
+    /// the index (<see cref="KeyIndex.Compact"/>).
     /// </summary>
     private int Trimmed()
     {
@@ -306,7 +314,9 @@ internal sealed class IndexRebuild : IRecordRebuild
     private static LoomException Damaged(string what) =>
         new(LoomErrorCode.Corruption, $"the records do not belong to their checkpoint: {what}.");
 
-    /// <summary>A record whose key has been prefetched, but not looked up yet.</summary>
+    /// <summary>
+    /// A loaded record that waits to be added to the rebuilt index. Its key has been prefetched, but not looked up yet.
+    /// </summary>
     private readonly record struct Arrival(
         int KeyBytes,
         KeyChange Change,
@@ -321,7 +331,10 @@ internal sealed class IndexRebuild : IRecordRebuild
         public readonly KeyChange Change = change;
         public readonly RecordMark Mark = mark;
 
-        /// <summary>The position of the previously added change of the same key, or <see cref="None"/>.</summary>
+        /// <summary>
+        /// The position of the previously loaded change of the same key in the list of older changes, or
+        /// <see cref="None"/>.
+        /// </summary>
         public readonly int Next = next;
 
         public int CompareTo(LoadedChange other) => Change.At.CompareTo(other.Change.At);

@@ -25,8 +25,8 @@ internal sealed class LeaseTable : ILeaseKeys
     public const int MaxLeases = 500_000;
 
     /// <summary>
-    /// Puts with a TTL get no lease from this count on. The rest is left for leases that callers grant themselves, on
-    /// which the locks of etcd's clients depend.
+    /// The number of leases in the cluster from which puts with a TTL get no new lease. The rest is left for leases
+    /// that callers grant themselves, on which the locks of etcd's clients depend.
     /// </summary>
     public const int MaxForTimeToLive = 450_000;
 
@@ -288,8 +288,8 @@ internal sealed class LeaseTable : ILeaseKeys
         public Owner? Owner { get; init; }
 
         /// <summary>
-        /// Returns the set of keys for a change in place. A reader's copy must visit each node that is new since the
-        /// last copy, so every 256th change makes a copy, to keep those few.
+        /// Returns this lease's set of keys, so that the caller can change it in place. A reader's copy must visit each
+        /// node of the set that is new since the last copy, so every 256th change makes a copy, to keep those few.
         /// </summary>
         public ImmutableSortedSet<ReadOnlyMemory<byte>>.Builder Change()
         {

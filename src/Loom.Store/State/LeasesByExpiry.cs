@@ -104,8 +104,8 @@ internal sealed class LeasesByExpiry
     }
 
     /// <summary>
-    /// Merges a page with the next one if both hold little, so that the number of pages stays in proportion to the
-    /// leases.
+    /// Merges the page of leases at the position <paramref name="at"/> with the next one if both hold few, so that the
+    /// number of pages stays in proportion to the leases.
     /// </summary>
     private void JoinNext(int at)
     {

@@ -43,7 +43,7 @@ internal sealed record MachineState(
     /// <summary>The state of a store to which nothing was written. As in etcd, it has revision 1.</summary>
     public static MachineState Initial { get; } = new(1, -1, AlarmTable.Empty, AllLeases.Empty, AuthState.Initial);
 
-    /// <summary>The state of the running import, or null if there is none.</summary>
+    /// <summary>The progress of the running import from etcd, or null if there is none.</summary>
     public ImportState? Import { get; init; }
 
     /// <summary>The dates at which the revisions were made.</summary>

@@ -63,8 +63,9 @@ internal sealed class PermissionRanges
     }
 
     /// <summary>
-    /// Returns whether all keys of a sorted set lie in the spans. It steps from span to span and not from key to key,
-    /// because callers decide how many keys a lease has, and this runs for each put that names the lease.
+    /// Returns whether all of <paramref name="keys"/> lie in the permitted key ranges <paramref name="spans"/>. It
+    /// steps from range to range and not from key to key, because callers decide how many keys a lease has, and this
+    /// runs for each put that names the lease.
     /// </summary>
     private static bool ContainsAll(Span[] spans, ImmutableSortedSet<ReadOnlyMemory<byte>> keys)
     {
@@ -94,11 +95,17 @@ internal sealed class PermissionRanges
         }
     }
 
-    /// <summary>Returns whether a range lies within one span. Even an empty range must start in it.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="range"/> lies within one of the permitted key ranges <paramref name="spans"/>.
+    /// Even an empty range must start in one.
+    /// </summary>
     private static bool Contains(Span[] spans, KeyRange range) =>
         LastFrom(spans, range.Start.Span) is >= 0 and int at && spans[at].Covers(range);
 
-    /// <summary>Returns the position of the last span that starts at or before a key, or -1 if there is none.</summary>
+    /// <summary>
+    /// Returns the position of the last permitted key range that starts at or before the key <paramref name="start"/>,
+    /// or -1 if there is none.
+    /// </summary>
     private static int LastFrom(Span[] spans, ReadOnlySpan<byte> start)
     {
         int low = 0,
@@ -137,7 +144,10 @@ internal sealed class PermissionRanges
             return new(range.Start, next ?? range.End, IsOpen: false);
         }
 
-        /// <summary>Returns whether a span that starts at this key would touch or overlap this one.</summary>
+        /// <summary>
+        /// Returns whether a key range that starts at <paramref name="key"/> would touch or overlap this permitted
+        /// range.
+        /// </summary>
         public bool Reaches(ReadOnlySpan<byte> key) => IsOpen || key.SequenceCompareTo(End.Span) <= 0;
 
         public Span Through(in Span next) =>
@@ -145,7 +155,9 @@ internal sealed class PermissionRanges
             : next.End.Span.SequenceCompareTo(End.Span) > 0 ? this with { End = next.End }
             : this;
 
-        /// <summary>Returns whether this span covers a range, which must not start before it.</summary>
+        /// <summary>
+        /// Returns whether this permitted key range covers <paramref name="range"/>, which must not start before it.
+        /// </summary>
         public bool Covers(KeyRange range) =>
             IsOpen
             || (

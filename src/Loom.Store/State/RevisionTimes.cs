@@ -43,8 +43,8 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
     }
 
     /// <summary>
-    /// Decodes the marks. Returns null if there are too many, if they do not ascend, or if one is beyond the newest
-    /// revision.
+    /// Decodes <paramref name="count"/> pairs of a revision and its date. Returns null if there are too many, if they
+    /// do not ascend, or if one is beyond the revision <paramref name="newest"/>.
     /// </summary>
     public static RevisionTime[]? Read(ref WireReader reader, int count, long newest)
     {
@@ -123,7 +123,8 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
         };
 
     /// <summary>
-    /// Keeps the last mark of each second, minute, hour or day, by its age. About 11,000 are left at most.
+    /// Thins out the stored dates of revisions. It keeps the last one of each second, minute, hour or day, depending on
+    /// its age at <paramref name="now"/>. About 11,000 are left at most.
     /// </summary>
     private void Thin(long now)
     {
@@ -142,8 +143,8 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
     }
 
     /// <summary>
-    /// Returns how many marks at the start meet a condition, by binary search. Once false, the condition must stay
-    /// false.
+    /// Returns how many of the oldest dated revisions meet a condition, by binary search. Once false, the condition
+    /// must stay false.
     /// </summary>
     private int CountWhile(Func<RevisionTime, bool> holds)
     {

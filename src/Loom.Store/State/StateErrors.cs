@@ -6,7 +6,8 @@ namespace Loom.Store.State;
 internal static class StateErrors
 {
     /// <summary>
-    /// Decodes a part that must fill these bytes exactly. If they end early or some are left over, the part is damaged.
+    /// Decodes a part of a checkpoint or snapshot with <paramref name="read"/>. If the bytes end early or some are left
+    /// over, it throws an error that reports <paramref name="part"/> as damaged.
     /// </summary>
     public static T Read<T>(string part, ReadOnlySpan<byte> bytes, WireDecoder<T> read)
     {

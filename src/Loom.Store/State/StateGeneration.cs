@@ -32,7 +32,9 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
 
     public long CompactRevision => Volatile.Read(ref publishedCompact);
 
-    /// <summary>The epoch of the state, which never changes within a generation.</summary>
+    /// <summary>
+    /// The number that grows each time the data is restored into a new cluster. It never changes for this object.
+    /// </summary>
     public long Epoch { get; } = state.Epoch;
 
     /// <summary>The alarms that are active.</summary>
@@ -114,8 +116,8 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     } = state.EraseRevision;
 
     /// <summary>
-    /// If this state came as a snapshot in this process, the revision at which that was compacted. Otherwise it is 0. A
-    /// snapshot has no compacted record, so these files have never held one.
+    /// If this state came as a snapshot since the process started, the revision at which that snapshot was compacted.
+    /// Otherwise it is 0. A snapshot has no compacted record, so the record files of this state have never held one.
     /// </summary>
     public long InstalledCompactRevision { get; set; }
 
@@ -130,7 +132,10 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// </summary>
     public bool IsAwaited { get; init; }
 
-    /// <summary>Marks this state as wrong. Any thread may call it.</summary>
+    /// <summary>
+    /// Marks this replica's state as wrong, so that it is neither read nor sent to other members. Any thread may call
+    /// it.
+    /// </summary>
     public void Condemn() => condemned = true;
 
     /// <summary>

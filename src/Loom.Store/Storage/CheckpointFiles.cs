@@ -41,7 +41,10 @@ internal sealed class CheckpointFiles(string directory)
         return names;
     }
 
-    /// <summary>Returns the log indexes of the installed snapshots that are not adopted yet, newest first.</summary>
+    /// <summary>
+    /// Returns the log indexes of the snapshots that were received completely but have not replaced the member's state
+    /// yet, newest first.
+    /// </summary>
     public List<long> ListInstalled() => List(InstalledPrefix, "");
 
     public string PathOf(CheckpointName name) => PathOf(Prefix, name.Index) + (name.IsBefore ? Before : "");
@@ -122,8 +125,8 @@ internal sealed class CheckpointFiles(string directory)
     public void WriteInstalled(CheckpointFile checkpoint) => Write(checkpoint, PathOfInstalled(checkpoint.Index), null);
 
     /// <summary>
-    /// Renames an installed snapshot to a checkpoint, so that the next start uses it. Returns when the rename is
-    /// durable.
+    /// Renames the file of the snapshot that was received at this log index to a checkpoint, so that the next start
+    /// uses it. Returns when the rename is durable.
     /// </summary>
     public void Adopt(long index)
     {

@@ -13,7 +13,7 @@ namespace Loom.Store.Storage;
 /// <param name="log">Gets a warning for each damaged file.</param>
 internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose, ILogger log)
 {
-    /// <summary>The reason for each checkpoint that <see cref="Run"/> has found unusable.</summary>
+    /// <summary>For each checkpoint that <see cref="Run"/> has found unusable, the exception that says why.</summary>
     public List<Exception> Damage { get; } = [];
 
     /// <summary>

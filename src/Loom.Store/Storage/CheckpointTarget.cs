@@ -34,7 +34,9 @@ internal sealed class CheckpointTarget(
     /// </summary>
     public bool LacksNewest => inForce && newest is { } kept && !File.Exists(files.PathOf(kept.Name));
 
-    /// <summary>Sets the checkpoints that a start has found: the one that it opened, and the previous one.</summary>
+    /// <summary>
+    /// Remembers which checkpoints exist when the member starts: the one that it has opened, and the previous one.
+    /// </summary>
     public void Found(KeptCheckpoint opened, KeptCheckpoint? before)
     {
         newest = opened;

@@ -19,8 +19,9 @@ internal sealed class FasterCommits : ICheckpointManager
     private byte[]? metadata;
 
     /// <summary>
-    /// Prepares a recovery from stored metadata, and returns the token that FASTER must recover. FASTER will load its
-    /// log only from the address <paramref name="from"/> on.
+    /// Prepares FASTER to recover from the checkpoint metadata in <paramref name="log"/>, and returns the id of the
+    /// checkpoint that it must recover. FASTER will load its record log only from the address <paramref name="from"/>
+    /// on.
     /// </summary>
     public Guid Offer(byte[] log, long from)
     {
@@ -34,8 +35,9 @@ internal sealed class FasterCommits : ICheckpointManager
     }
 
     /// <summary>
-    /// Returns the metadata that FASTER has committed under a token, with <paramref name="begin"/> as the log's first
-    /// address. After a recovery, FASTER itself may know only the last part of the log.
+    /// Returns the metadata of the checkpoint that FASTER has committed under the id <paramref name="committed"/>, with
+    /// <paramref name="begin"/> as the record log's first address. After a recovery, FASTER itself may know only the
+    /// last part of that log.
     /// </summary>
     public byte[] Take(Guid committed, long begin)
     {
@@ -52,7 +54,10 @@ internal sealed class FasterCommits : ICheckpointManager
         return info.ToByteArray();
     }
 
-    /// <summary>Parses FASTER's metadata of a checkpoint, and drops the sessions in it.</summary>
+    /// <summary>
+    /// Parses FASTER's metadata of a checkpoint. It drops the list of FASTER's client sessions, because Loom never
+    /// resumes one.
+    /// </summary>
     /// <exception cref="Exception">The bytes are not such metadata. The exception may have any type.</exception>
     public static HybridLogRecoveryInfo Parse(byte[] log)
     {

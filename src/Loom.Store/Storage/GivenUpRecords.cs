@@ -53,12 +53,15 @@ internal sealed class GivenUpRecords(CheckpointFiles files, RecordGenerations ge
     }
 
     /// <summary>
-    /// Returns a reader for the records that were given up, or null if there are none. They may have the only copy of a
-    /// value that the snapshot has lost (rule S9).
+    /// Returns a reader for the unusable record files that this member has put aside, or null if there are none. They
+    /// may have the only copy of a value that is lost in the snapshot which replaces them (rule S9).
     /// </summary>
     public RecordSalvage? Read() => Directory.Exists(kept) ? new([kept]) : null;
 
-    /// <summary>Deletes the records that were given up. Call it once the member has a usable state again.</summary>
+    /// <summary>
+    /// Deletes the unusable record files that this member has put aside. Call it once the member has a usable state
+    /// again.
+    /// </summary>
     public void Delete()
     {
         if (Directory.Exists(kept))

@@ -11,7 +11,10 @@ namespace Loom.Store.Storage;
 /// </summary>
 internal delegate void RecordVisitor(long address, RecordKey at, in RecordHeader header, RecordMark mark);
 
-/// <summary>An intact block of a hint file, with the hints of all records between two addresses.</summary>
+/// <summary>
+/// An intact block of a hint file. It holds a second copy of all but the value of each record between two addresses of
+/// the record log.
+/// </summary>
 internal readonly record struct HintBlock(long From, long Until, ReadOnlyMemory<byte> Records);
 
 /// <summary>
@@ -45,19 +48,27 @@ internal sealed class HintCodec
     private long address;
     private long main;
 
-    /// <summary>The bytes of all blocks that are finished.</summary>
+    /// <summary>
+    /// The encoded blocks that are finished, ready to be written to a hint file (<see cref="HintFiles"/>).
+    /// </summary>
     public ReadOnlySpan<byte> Blocks => blocks.WrittenSpan;
 
     private static ReadOnlySpan<byte> Magic => "LMHB"u8;
 
-    /// <summary>Starts a new block for the records from an address on.</summary>
+    /// <summary>
+    /// Starts a new block of a hint file (<see cref="HintFiles"/>), for the records from the address
+    /// <paramref name="from"/> of the record log on.
+    /// </summary>
     public void Begin(long from)
     {
         bytes.ResetWrittenCount();
         (first, address, main, keyLength) = (from, from, 0, 0);
     }
 
-    /// <summary>Finishes the current block, which then covers all records below <paramref name="until"/>.</summary>
+    /// <summary>
+    /// Finishes the current block of a hint file (<see cref="HintFiles"/>), which then covers all records below the
+    /// address <paramref name="until"/>.
+    /// </summary>
     public void End(long until)
     {
         if (until == first)
@@ -78,7 +89,10 @@ internal sealed class HintCodec
     public void Add(long place, RecordKey at, ReadOnlyMemory<byte> stored) =>
         Add(place, at, RecordCodec.ReadHeader(at, stored.Span), RecordPieces.MarkOf(at, stored.Span));
 
-    /// <summary>Adds the hint of one record. Records must be added in the order of their addresses.</summary>
+    /// <summary>
+    /// Encodes the hint of the record at the address <paramref name="place"/>, which is all of the record but its
+    /// value. Records must be added in the order of their addresses.
+    /// </summary>
     public void Add(long place, RecordKey at, in RecordHeader header, RecordMark mark)
     {
         if (bytes.WrittenCount >= FullBlockBytes)
@@ -113,7 +127,10 @@ internal sealed class HintCodec
         SetKey(shared, own);
     }
 
-    /// <summary>Returns the intact blocks of a hint file, and skips damaged bytes between them.</summary>
+    /// <summary>
+    /// Returns the intact blocks in the bytes of a hint file (<see cref="HintFiles"/>), and skips damaged bytes between
+    /// them.
+    /// </summary>
     public static IEnumerable<HintBlock> Split(ReadOnlyMemory<byte> file)
     {
         while (file.Span.IndexOf(Magic) is >= 0 and int at)
@@ -147,7 +164,10 @@ internal sealed class HintCodec
             : null;
     }
 
-    /// <summary>Calls <paramref name="visit"/> for each record of a block that lies between two addresses.</summary>
+    /// <summary>
+    /// Decodes a block of a hint file, and calls <paramref name="visit"/> with all but the value of each of its records
+    /// that lies between two addresses.
+    /// </summary>
     public void Read(HintBlock block, long from, long until, RecordVisitor visit)
     {
         (address, main, keyLength) = (block.From, 0, 0);

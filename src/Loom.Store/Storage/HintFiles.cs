@@ -23,7 +23,9 @@ internal sealed class HintFiles(string directory, int segmentBytes)
 
     public long EndOfFile(long address) => ((address / segmentBytes) + 1) * segmentBytes;
 
-    /// <summary>Reads the hints for a range of addresses, in order.</summary>
+    /// <summary>
+    /// Reads the hints, which are copies of all but the value, of the records in a range of addresses, in order.
+    /// </summary>
     /// <param name="from">The first address.</param>
     /// <param name="until">The address after the last record.</param>
     /// <param name="visit">Is called for each record that has a hint.</param>
@@ -64,8 +66,8 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     }
 
     /// <summary>
-    /// Writes the missing hints for a range of addresses that a checkpoint covers. They are not flushed, because a
-    /// block that a crash tears fails its checksum, and only counts as missing.
+    /// Writes the missing hints (copies of all but the value) for the records in a range of addresses that a checkpoint
+    /// covers. They are not flushed, because a block that a crash tears fails its checksum, and only counts as missing.
     /// </summary>
     /// <returns>False if the scan has found damaged records.</returns>
     public bool Complete(long from, long until, RecordLogScan scan)
@@ -89,7 +91,8 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     }
 
     /// <summary>
-    /// Returns a stub (all but the value) for each of these records that has a hint. It reads each hint file only once.
+    /// Returns all but the value (a stub) of each of these records, from the second copy in the hint files. Records
+    /// that those lack are left out. It reads each hint file only once.
     /// </summary>
     public Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records, RecordAddresses addresses)
     {
@@ -112,7 +115,9 @@ internal sealed class HintFiles(string directory, int segmentBytes)
         }
     }
 
-    /// <summary>Deletes the hint files that cover only addresses below this one.</summary>
+    /// <summary>
+    /// Deletes the hint files, which repeat all but the values of records, that cover only records below this address.
+    /// </summary>
     public void DeleteBelow(long address) =>
         RecordFiles
             .SegmentsOf(path)
@@ -120,8 +125,8 @@ internal sealed class HintFiles(string directory, int segmentBytes)
             .ForEach(segment => File.Delete(PathOf(segment)));
 
     /// <summary>
-    /// Deletes the hints from an address on. It returns when that is durable, because other records may then be written
-    /// at those addresses.
+    /// Deletes the hints (copies of all but the value) of the records from an address on. It returns when that is
+    /// durable, because other records may then be written at those addresses.
     /// </summary>
     public void CutFrom(long address)
     {
@@ -140,7 +145,8 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     }
 
     /// <summary>
-    /// Rewrites a hint file with only the hints below an address. It writes in place, because the disk may be full.
+    /// Rewrites the hint file with the number <paramref name="segment"/>, so that it describes only the records below
+    /// the address <paramref name="until"/>. It writes in place, because the disk may be full.
     /// </summary>
     private void Rewrite(long segment, List<HintBlock> kept, long until)
     {
@@ -160,7 +166,8 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     }
 
     /// <summary>
-    /// Returns the intact blocks of a hint file, sorted by address. A missing or unreadable file has none.
+    /// Returns the intact blocks of the hint file that describes the record file with the number
+    /// <paramref name="segment"/>, sorted by address. A missing or unreadable file has none.
     /// </summary>
     private List<HintBlock> Blocks(long segment)
     {

@@ -10,8 +10,9 @@ namespace Loom.Store.Storage;
 internal static class OpenProblem
 {
     /// <summary>
-    /// Returns the exception in a chain that shows an obstacle. It returns null if the failure is damage, or does not
-    /// come from the operating system. A missing file counts as damage.
+    /// Returns the exception, or an inner one, that shows that a file only cannot be read now, for example for lack of
+    /// permission, memory or space. It returns null if the failure is damage, or does not come from the operating
+    /// system. A missing file counts as damage.
     /// </summary>
     public static Exception? Of(Exception failure)
     {

@@ -27,7 +27,8 @@ internal sealed class PageCounts(int pageBytes)
     }
 
     /// <summary>
-    /// Frees the counters of the pages below that of this address. They must not be changed afterwards.
+    /// Frees the counters of the record log's pages that lie before the page of <paramref name="address"/>. Those
+    /// counters must not be changed afterwards.
     /// </summary>
     public void DropBelow(long address)
     {

@@ -33,7 +33,7 @@ internal sealed class RecordAddresses
     private readonly PageCounts pages;
     private long begin = Nowhere + 1;
 
-    /// <summary>Creates an empty table.</summary>
+    /// <summary>Creates an empty table from the positions of records to their addresses in the record log.</summary>
     /// <param name="pageBytes">The size of a page of the log.</param>
     /// <param name="expected">The expected number of records, which fill the table to two thirds. More records only
     /// cost the time to grow.</param>
@@ -61,10 +61,16 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>The highest position that was ever set. Only the writer's thread may read it.</summary>
+    /// <summary>
+    /// The highest position (revision and number within it) of any record that was ever added to this table. Only the
+    /// writer's thread may read it.
+    /// </summary>
     public RecordKey Greatest { get; private set; } = RecordKey.BeforeAll;
 
-    /// <summary>Returns how many records the table places in the page of an address.</summary>
+    /// <summary>
+    /// Returns how many records lie in the same page of the record log as <paramref name="address"/>, according to this
+    /// table.
+    /// </summary>
     public int CountInPage(long address) => pages.Of(address);
 
     /// <summary>Returns the records whose addresses match a predicate. It scans the whole table.</summary>
@@ -92,14 +98,15 @@ internal sealed class RecordAddresses
     }
 
     /// <summary>
-    /// Returns those of the records that still lie below <paramref name="until"/>, with their addresses. Records that
-    /// were moved beyond it, or forgotten, are left out.
+    /// Returns those of <paramref name="records"/> that still lie below the address <paramref name="until"/> of the
+    /// record log, with their addresses. Records that were moved beyond it, or removed from this table, are left out.
     /// </summary>
     public IEnumerable<(RecordKey At, long Address)> Below(long until, IEnumerable<RecordKey> records) =>
         records.Select(at => (At: at, Address: Find(at))).Where(one => one.Address != 0 && one.Address < until);
 
     /// <summary>
-    /// Returns a visitor for a scan, which adds each record that is currently stored as a stub to the list.
+    /// Returns a visitor for a scan of the record files. It adds each record to <paramref name="stubs"/> that is
+    /// currently stored without its value, because that is lost.
     /// </summary>
     public StoredVisitor StubsTo(List<RecordKey> stubs) =>
         (address, at, stored) =>
@@ -119,7 +126,9 @@ internal sealed class RecordAddresses
         }
     }
 
-    /// <summary>Returns the address of a record, or 0 if the table has none.</summary>
+    /// <summary>
+    /// Returns the address of a record in the record log, or 0 if this table does not have the record.
+    /// </summary>
     /// <remarks>
     /// The record may move meanwhile, and a record that is just being set may show another record's address. So a
     /// reader that finds no intact record at the address must look it up again.
@@ -183,7 +192,8 @@ internal sealed class RecordAddresses
     }
 
     /// <summary>
-    /// Returns the slot that a record already has, or else the first free slot in its probe sequence.
+    /// Returns the element of the hash table that already holds the record with this packed position, or else the first
+    /// free element in its probe sequence.
     /// </summary>
     private ref Slot SlotFor(Slot[] slots, ulong hash, long id, ushort sub)
     {
@@ -206,8 +216,8 @@ internal sealed class RecordAddresses
     }
 
     /// <summary>
-    /// Copies the occupied slots of a part into a new array, which they fill to two fifths. Readers that are in the old
-    /// array can finish there.
+    /// Rehashes one of the arrays into which this hash table is split. Its records fill the new array to two fifths.
+    /// Readers that are in the old array can finish there.
     /// </summary>
     private void Rebuild(int part)
     {

@@ -43,7 +43,7 @@ internal sealed class RecordDevice : StorageDeviceBase
 
     public int SegmentBytes { get; }
 
-    /// <summary>The files that hold the log.</summary>
+    /// <summary>The files that hold FASTER's log of records.</summary>
     public RecordFiles Files { get; }
 
     /// <summary>The disk space that is reserved beyond the end of the log.</summary>
@@ -131,7 +131,9 @@ internal sealed class RecordDevice : StorageDeviceBase
         }
     }
 
-    /// <summary>Runs work on the writer's thread, so that no page is written meanwhile.</summary>
+    /// <summary>
+    /// Queues work on the thread that writes the record files, so that no page is written to them while it runs.
+    /// </summary>
     public void Post(Action work) => writer.Post(work);
 
     /// <summary>Deletes nothing, because the previous checkpoint may still need the file.</summary>

@@ -45,7 +45,10 @@ internal sealed class RecordDirectory : IRecordDirectory
     /// <summary>The checkpoint files.</summary>
     internal CheckpointFiles Files { get; }
 
-    /// <summary>The generations of record files.</summary>
+    /// <summary>
+    /// The subdirectories with record files. Each holds one generation, which started empty or from an installed
+    /// snapshot.
+    /// </summary>
     internal RecordGenerations Generations { get; }
 
     public long ErasedRevision

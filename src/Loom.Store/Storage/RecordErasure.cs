@@ -18,7 +18,10 @@ internal sealed class RecordErasure(long segmentBytes, long foundEnd)
     private long passed;
     private long passedEnd;
 
-    /// <summary>The revision that the next pass must erase. It is 0 if no pass is needed.</summary>
+    /// <summary>
+    /// The revision of the compaction whose dropped values the next pass over the record files must erase. It is 0 if
+    /// no pass is needed.
+    /// </summary>
     public long Due
     {
         get
@@ -30,7 +33,10 @@ internal sealed class RecordErasure(long segmentBytes, long foundEnd)
         }
     }
 
-    /// <summary>Asks for an erase, and returns whether it is done.</summary>
+    /// <summary>
+    /// Asks that the values which a compaction has dropped be removed from the record files, and returns whether they
+    /// are gone.
+    /// </summary>
     /// <param name="revision">The revision of the compaction whose dropped records must be erased.</param>
     /// <param name="firstAddress">The first address of the oldest file that still exists.</param>
     public bool Request(long revision, long firstAddress)
@@ -43,13 +49,14 @@ internal sealed class RecordErasure(long segmentBytes, long foundEnd)
     }
 
     /// <summary>
-    /// Returns the address at which an erase pass must end, if it starts while the log ends at <paramref name="tail"/>.
+    /// Returns the address up to which the record log must be rewritten to erase the compacted values, if that work
+    /// starts while the log ends at <paramref name="tail"/>.
     /// </summary>
     public long EndOfPass(long tail) => Math.Max(foundEnd, ((tail / segmentBytes) + 1) * segmentBytes);
 
     /// <summary>
-    /// Notes that a pass has left nothing that was compacted at this revision. The next checkpoints delete all files
-    /// below <paramref name="end"/>.
+    /// Notes that a pass over the record log has kept nothing that was compacted at <paramref name="revision"/>. The
+    /// next checkpoints delete all record files below the address <paramref name="end"/>.
     /// </summary>
     public void Passed(long revision, long end)
     {

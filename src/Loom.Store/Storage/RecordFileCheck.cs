@@ -19,8 +19,8 @@ internal sealed class RecordFileCheck(RecordDevice device, CheckpointTarget targ
     private long dueAt;
 
     /// <summary>
-    /// Queues a check on the writer's thread, and returns at once. It does nothing while a check runs, or if one has
-    /// just run.
+    /// Queues a check for record files and checkpoints that another program has deleted, and returns at once. The check
+    /// runs on the writer's thread. It does nothing while a check runs, or if one has just run.
     /// </summary>
     public void Begin()
     {

@@ -87,12 +87,15 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
         }
     }
 
-    /// <summary>Returns the file and the offset of an address, as text for a message.</summary>
+    /// <summary>
+    /// Returns the name of the record file and the offset in it for an address of the record log, as text for a
+    /// message.
+    /// </summary>
     public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
 
     /// <summary>
-    /// Marks a file as needing a flush. Call it only after the write has finished. Otherwise a flush that starts in
-    /// between would clear the mark, and the written bytes would never be flushed.
+    /// Marks the record file with this number as needing a flush. Call it only after the write has finished. Otherwise
+    /// a flush that starts in between would clear the mark, and the written bytes would never be flushed.
     /// </summary>
     public void Written(int segment)
     {
@@ -103,8 +106,8 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     }
 
     /// <summary>
-    /// Flushes all that was written so far, and the directory if files were created. The device's own threads must not
-    /// call it.
+    /// Flushes all that was written to the record files so far, and their directory if files were created. The threads
+    /// of <see cref="RecordDevice"/> must not call it.
     /// </summary>
     /// <exception cref="IOException">A flush has failed, which ends the store (rule L1).</exception>
     public void Flush()
@@ -135,8 +138,8 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     }
 
     /// <summary>
-    /// Flushes the oldest file if too many are unflushed. The writer's thread calls it after a write to the file
-    /// <paramref name="current"/>.
+    /// Flushes the oldest unflushed record file if too many are unflushed. The writer's thread calls it after a write
+    /// to the file with the number <paramref name="current"/>.
     /// </summary>
     /// <remarks>
     /// No other thread writes to the file meanwhile, but one may delete it. The kernel reports an error of a file only

@@ -11,7 +11,9 @@ internal sealed class RecordGenerations(string records)
 {
     private const string Prefix = "g-";
 
-    /// <summary>The highest number of an existing generation, or 0 if there is none.</summary>
+    /// <summary>
+    /// The highest number of an existing directory <c>g-GENERATION</c> of record files, or 0 if there is none.
+    /// </summary>
     public long Last => All().DefaultIfEmpty(0).Max();
 
     /// <summary>Returns the path of a generation's directory.</summary>

@@ -51,10 +51,15 @@ internal sealed class RecordLoad
 
     public RecordLogScan Scan { get; }
 
-    /// <summary>True if the records match the checkpoint, but the hints do not.</summary>
+    /// <summary>
+    /// True if the records match the checkpoint, but the hint files, which repeat all but their values, do not.
+    /// </summary>
     public bool HasWrongHints { get; }
 
-    /// <summary>Verifies the records from an address on, and returns those that are damaged.</summary>
+    /// <summary>
+    /// Verifies the checkpoint's records from an address of the record log on, and returns the positions of those that
+    /// are damaged.
+    /// </summary>
     /// <param name="from">The first address of the checkpoint, or the start of a page.</param>
     /// <param name="stubs">Receives the records that are stored as stubs, without their values.</param>
     public List<RecordKey> FindDamaged(long from, List<RecordKey> stubs)
@@ -69,7 +74,10 @@ internal sealed class RecordLoad
         return damaged;
     }
 
-    /// <summary>Returns a stub (all but the value) for each of these records that has a hint.</summary>
+    /// <summary>
+    /// Returns all but the value (a stub) of each of these records, from the second copy in the hint files. Records
+    /// that those lack are left out.
+    /// </summary>
     public Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records) =>
         hints.Describe(records, Addresses);
 

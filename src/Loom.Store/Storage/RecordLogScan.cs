@@ -22,7 +22,10 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
 
     private byte[] buffer = [];
 
-    /// <summary>Returns the file and the offset of an address, as text for a message.</summary>
+    /// <summary>
+    /// Returns the name of the record file and the offset in it for an address of the record log, as text for a
+    /// message.
+    /// </summary>
     public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
 
     public long EndOfPage(long address) => ((address / pageBytes) + 1) * pageBytes;
@@ -47,9 +50,9 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     }
 
     /// <summary>
-    /// Returns the records that <paramref name="addresses"/> places in a page, or in a part of one, and that are not
-    /// intact there. Other damage in the page is harmless, because it hits old copies of records that were appended
-    /// again.
+    /// Returns the damaged records between two addresses within one page of the record log. These are the records that
+    /// should be there according to <paramref name="addresses"/>, and are not intact. Other damage in the page is
+    /// harmless, because it hits old copies of records that were appended again.
     /// </summary>
     public List<RecordKey> FindDamaged(long from, long until, RecordAddresses addresses, StoredVisitor? visit = null)
     {
@@ -130,8 +133,9 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     }
 
     /// <summary>
-    /// Returns the number of bytes up to the next intact record. It trusts the damaged record's length if that leads to
-    /// an intact record, because a search could mistake bytes of a value for a record.
+    /// Returns how many bytes to skip from the damaged record at the start of <paramref name="rest"/> to the next
+    /// intact one. It trusts the damaged record's length if that leads to an intact record, because a search could
+    /// mistake bytes of a value for a record.
     /// </summary>
     private static int DamagedBytes(ReadOnlySpan<byte> rest)
     {

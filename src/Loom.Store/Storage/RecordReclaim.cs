@@ -30,10 +30,14 @@ namespace Loom.Store.Storage;
 /// </remarks>
 internal sealed class RecordReclaim
 {
-    /// <summary>The share of garbage in the log above which a pass starts.</summary>
+    /// <summary>
+    /// The share of the record log that is no longer needed, above which the reclaiming of disk space starts.
+    /// </summary>
     private const double Worth = 0.30;
 
-    /// <summary>The share of garbage at which a running pass stops.</summary>
+    /// <summary>
+    /// The share of the record log that is no longer needed, at which the reclaiming of disk space stops again.
+    /// </summary>
     private const double Enough = 0.15;
 
     // The limits for one turn under the applier's lock, which then takes some tens of microseconds.
@@ -105,7 +109,10 @@ internal sealed class RecordReclaim
         checkpoints.Ended += Consider;
     }
 
-    /// <summary>Appends a record again. It is called only under the applier's lock.</summary>
+    /// <summary>
+    /// Appends a record that is still needed to the end of the record log again, so that its old space can be
+    /// reclaimed. It is called only under the applier's lock.
+    /// </summary>
     internal delegate void RecordAppender(RecordKey key, ReadOnlySpan<byte> record);
 
     /// <summary>For tests: is called with the address of each page before the page is read.</summary>
@@ -202,8 +209,8 @@ internal sealed class RecordReclaim
     private bool IsErasing => Volatile.Read(ref passErases) != 0;
 
     /// <summary>
-    /// Returns whether an erase pass should start. The index must have trimmed the compacted records first, or the pass
-    /// would keep them.
+    /// Returns whether to start rewriting the record log, because compacted values must be erased from its files. The
+    /// key index must have dropped those versions first, or the rewrite would keep them.
     /// </summary>
     private bool IsEraseDue(IRecordOwner whose) =>
         !IsErasing && erasure.Due is > 0 and long revision && whose.TrimmedRevision >= revision;
@@ -217,7 +224,8 @@ internal sealed class RecordReclaim
         && (IsPassing || MayGain(whose));
 
     /// <summary>
-    /// Starts an erase pass, which replaces any pass that is under way and reaches to the end of a file.
+    /// Starts a pass over the record log that erases the compacted values from its files. It replaces any pass that is
+    /// under way, and reaches to the end of a file.
     /// </summary>
     private void BeginErasePass(IRecordOwner whose)
     {
@@ -231,9 +239,9 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// Appends fillers until the log reaches beyond an address, because FASTER cannot skip a part of its log. A filler
-    /// is a piece of a large record of revision 1, which never has a real record. So a start and a pass treat it like
-    /// any piece whose record was compacted.
+    /// Appends dummy records until the record log reaches beyond the address <paramref name="end"/>, because FASTER
+    /// cannot skip a part of its log. Each is a piece of a large record of revision 1, which never has a real record.
+    /// So a start and the reclaiming treat it like any piece whose record was compacted.
     /// </summary>
     private void FillUpTo(IRecordOwner whose, long end)
     {
@@ -270,8 +278,8 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// Returns whether a new pass could free anything. It can if more was trimmed since the last pass started, or if
-    /// that pass kept tombstones that may be dropped now.
+    /// Returns whether a new pass over the record log could free disk space. It can if compaction has dropped more
+    /// versions since the last pass started, or if that pass kept tombstones that may be dropped now.
     /// </summary>
     private bool MayGain(IRecordOwner whose) => keptTombstones || whose.TrimmedRevision > passTrimmed;
 
@@ -310,8 +318,8 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// Appends the needed records of a page again, and waits for the repair of its damaged ones. Returns the number of
-    /// bytes moved.
+    /// Appends the records that are still needed in an old page of the record log again, so that the page can be freed,
+    /// and waits for the repair of its damaged ones. Returns the number of bytes moved.
     /// </summary>
     private long MoveNeeded(IRecordOwner whose, long from, long until)
     {
@@ -403,8 +411,8 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// Moves the log's first address forward as soon as no checkpoint is under way. Returns false if the store closes
-    /// first.
+    /// Drops the part of the record log below the address <paramref name="until"/>, as soon as no checkpoint is under
+    /// way. Returns false if the store closes first.
     /// </summary>
     private bool MoveBegin(IRecordOwner whose, long until)
     {
@@ -440,9 +448,9 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// Lengthens the pause after a step while there are writes, because after a large compaction there is much garbage
-    /// but no hurry. The pause ends when the writes have filled a quarter of a page, so that they cannot outrun the
-    /// reclaiming.
+    /// Pauses the reclaiming of disk space while there are writes, until <paramref name="seconds"/> have passed since
+    /// the timestamp <paramref name="started"/>. After a large compaction there is much garbage but no hurry. The pause
+    /// ends when the writes have filled a quarter of a page, so that they cannot outrun the reclaiming.
     /// </summary>
     private void YieldToWrites(long tailWithoutWrites, long started, double seconds)
     {

@@ -21,8 +21,8 @@ internal sealed class RecordReserve(string path, RecordFiles files, RecordStoreO
     internal Action<long>? BeforeAllocate { get; set; } = options.BeforeAllocate;
 
     /// <summary>
-    /// Sets the starting point when the store opens. All below the page of this address is already written, and the
-    /// rest counts as not allocated.
+    /// Sets the address of the record log from which disk space must be allocated, when the store opens. All below the
+    /// page of this address is already written, and the rest counts as not allocated.
     /// </summary>
     public void BeginAt(long address) => allocatedEnd = address - (address % pageBytes);
 

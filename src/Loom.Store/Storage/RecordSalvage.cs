@@ -15,8 +15,8 @@ internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordRe
         field ??= [.. directories.Where(Directory.Exists).SelectMany(GenerationsOf)];
 
     /// <summary>
-    /// Returns the stored bytes of a record, or empty if no directory has it. It returns a stub only if no directory
-    /// has the full record.
+    /// Searches the directories for an intact copy of a record, and returns its stored bytes, or empty if none has it.
+    /// It returns a copy without the value (a stub) only if no directory has the full record.
     /// </summary>
     public ReadOnlyMemory<byte> Find(RecordKey at) =>
         Generations
@@ -34,8 +34,8 @@ internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordRe
     }
 
     /// <summary>
-    /// Adds to a rebuild the records that its own files lack. The sums in the rebuild's checkpoint then decide whether
-    /// they are the right ones.
+    /// Adds the records that a checkpoint's own files lack from the searched directories to the rebuild of its state.
+    /// The hash, count and size in the checkpoint then decide whether they are the right ones.
     /// </summary>
     public void AddMissing(MachineState state, IRecordRebuild rebuild, RecordAddresses own)
     {
@@ -86,7 +86,7 @@ internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordRe
 
         public IEnumerable<RecordKey> Keys => places.Keys;
 
-        /// <summary>The highest revision of the intact records in this generation.</summary>
+        /// <summary>The highest revision of the intact records in this directory of record files.</summary>
         public long Newest { get; private set; }
 
         public ReadOnlyMemory<byte> Read(RecordKey at)

@@ -18,8 +18,8 @@ internal sealed class RecordScrub(
 )
 {
     /// <summary>
-    /// The minimum time between two scrubs that are triggered by damage. Without it, a record that stays lost would
-    /// keep the disk busy.
+    /// The minimum time between two background verifications of all records that are triggered by damage. Without it, a
+    /// record that stays lost would keep the disk busy.
     /// </summary>
     private const int LeastPauseMilliseconds = 600_000;
 
@@ -35,15 +35,17 @@ internal sealed class RecordScrub(
     private bool isStarted;
     private volatile bool closed;
 
-    /// <summary>For tests: how many scrubs of all files have finished.</summary>
+    /// <summary>For tests: how often all record files have been verified in the background.</summary>
     internal int Rounds { get; private set; }
 
-    /// <summary>For tests: the address below which the hints are written.</summary>
+    /// <summary>
+    /// For tests: the address of the record log below which the hint files (<see cref="HintFiles"/>) are written.
+    /// </summary>
     internal long Hinted => Volatile.Read(ref hinted);
 
     /// <summary>
-    /// Wakes the thread, so that it writes the hints for a new checkpoint. Any thread may call it, and it returns at
-    /// once.
+    /// Wakes the background thread, so that it writes the hint files (<see cref="HintFiles"/>) for the records of a new
+    /// checkpoint. Any thread may call it, and it returns at once.
     /// </summary>
     public void Consider()
     {
@@ -60,7 +62,8 @@ internal sealed class RecordScrub(
     }
 
     /// <summary>
-    /// Asks for a scrub now, because one damaged record suggests more. Any thread may call it, and it returns at once.
+    /// Asks that all records be verified in the background now, because one damaged record suggests more. Any thread
+    /// may call it, and it returns at once.
     /// </summary>
     public void Hasten()
     {
@@ -68,7 +71,10 @@ internal sealed class RecordScrub(
         Consider();
     }
 
-    /// <summary>Stops the thread. Returns false if it still hangs in the disk at the deadline.</summary>
+    /// <summary>
+    /// Stops the thread that verifies the record files. Returns false if it still hangs in the disk at the deadline
+    /// <paramref name="untilTicks"/>.
+    /// </summary>
     public bool Close(long untilTicks)
     {
         lock (signal)
@@ -100,8 +106,8 @@ internal sealed class RecordScrub(
     }
 
     /// <summary>
-    /// Runs work and ignores I/O errors. A full disk or a limit of open files is no damage, and the next turn tries
-    /// again.
+    /// Runs background work on the record files, and ignores I/O errors. A full disk or a limit of open files is no
+    /// damage, and the thread tries again when it next wakes.
     /// </summary>
     private static void Try(Action work)
     {
@@ -112,7 +118,10 @@ internal sealed class RecordScrub(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException) { }
     }
 
-    /// <summary>Waits until the next page is due or the thread is woken. Returns false if the store closes.</summary>
+    /// <summary>
+    /// Waits until it is time to verify the next page of the record files, or the thread is woken. Returns false if the
+    /// store closes.
+    /// </summary>
     private bool Wait()
     {
         lock (signal)

@@ -54,13 +54,22 @@ internal sealed record RecordStoreOptions
     /// </summary>
     public int KeepLostMilliseconds { get; set; } = 60_000;
 
-    /// <summary>The time from the start to the first scrub, in milliseconds.</summary>
+    /// <summary>
+    /// The time from the store's start until it first verifies all records in the background (a scrub), in
+    /// milliseconds.
+    /// </summary>
     public int FirstScrubMilliseconds { get; set; } = 60_000;
 
-    /// <summary>The time from the end of one scrub to the start of the next, in milliseconds.</summary>
+    /// <summary>
+    /// The time from the end of one background verification of all records (a scrub) to the start of the next, in
+    /// milliseconds.
+    /// </summary>
     public int ScrubMilliseconds { get; set; } = 24 * 3_600_000;
 
-    /// <summary>The rate at which a scrub reads. At the default rate, 8 GB take about a quarter of an hour.</summary>
+    /// <summary>
+    /// The rate at which the background verification of all records (a scrub) reads. At the default rate, 8 GB take
+    /// about a quarter of an hour.
+    /// </summary>
     public int ScrubBytesPerSecond { get; set; } = 8 << 20;
 
     /// <summary>The logger to which damage and repairs are reported.</summary>

@@ -107,8 +107,8 @@ internal sealed class RepairThreads(
     }
 
     /// <summary>
-    /// Stops both threads. Returns false if a write still hangs in the disk at the deadline. It does not wait for the
-    /// fetching thread, which writes nothing.
+    /// Stops the threads that fetch and write copies of damaged records. Returns false if a write still hangs in the
+    /// disk at the deadline. It does not wait for the fetching thread, which writes nothing.
     /// </summary>
     public bool Close(long untilTicks)
     {

@@ -56,8 +56,9 @@ internal sealed class StoredRecordDirectory(string path, IReadOnlyList<string> o
     private static string[] WithGivenUp(string directory) => [directory, Path.Combine(directory, GivenUpRecords.Name)];
 
     /// <summary>
-    /// Returns the checkpoints that may be opened, newest first. The last one is the installed snapshot at which the
-    /// Raft log starts, if the member stopped before it had adopted that snapshot.
+    /// Returns the checkpoints that may be opened, newest first. <paramref name="logBase"/> is the index at which the
+    /// Raft log starts. A snapshot that was received at that index comes last, if the member stopped before it had
+    /// switched to it.
     /// </summary>
     private static IEnumerable<(string Name, Func<CheckpointFile> Read)> Candidates(CheckpointFiles files, long logBase)
     {

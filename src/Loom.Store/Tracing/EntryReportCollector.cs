@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Asks all members for their timings of the observed writes, and responds to the same request from other members. It
-/// asks after the callers have their responses, so it delays no write. One request covers many writes. It sends at most
-/// five rounds a second, and none while no write is waiting.
+/// Asks all members for their timings of the writes that are slow, traced or recorded, and responds to the same request
+/// from other members. It asks after the callers have their responses, so it delays no write. One request covers many
+/// writes. It asks at most five times a second, and never while no write is waiting.
 /// </summary>
 internal sealed class EntryReportCollector : IDisposable
 {

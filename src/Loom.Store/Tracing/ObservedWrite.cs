@@ -45,6 +45,8 @@ internal sealed class ObservedWrite
 /// <param name="Problem">Why the member did not respond to the last request, or null if it did.</param>
 internal sealed record MemberPart(Member Member, EntryReport? Facts, string? Problem)
 {
-    /// <summary>The number of requests in a row to which the member did not respond.</summary>
+    /// <summary>
+    /// The number of requests in a row for its timings of the write to which this member did not respond.
+    /// </summary>
     public int Misses { get; init; }
 }

@@ -9,7 +9,10 @@ internal sealed class Recordings
     private readonly AsyncLocal<Recording?> current = new();
     private int open;
 
-    /// <summary>The caller's innermost recording, or null if there is none or it is full.</summary>
+    /// <summary>
+    /// The innermost <c>WriteRecorder</c> recording that the calling code has open, or null if there is none or it is
+    /// full.
+    /// </summary>
     public Recording? Current => Volatile.Read(ref open) > 0 && Innermost() is { IsFull: false } found ? found : null;
 
     public Recording Begin(int limit)
@@ -28,8 +31,8 @@ internal sealed class Recordings
     }
 
     /// <summary>
-    /// Returns the innermost recording that has not ended. A task that outlives a recording still has the ended one in
-    /// its context.
+    /// Returns the innermost <c>WriteRecorder</c> recording of the calling code that has not ended. A task that
+    /// outlives a recording still has the ended one in its async context.
     /// </summary>
     private Recording? Innermost()
     {

@@ -20,7 +20,8 @@ internal sealed class SlowList
     private long fastestKept;
 
     /// <summary>
-    /// Returns false if <see cref="TryTake"/> would refuse a write with these times. It takes no lock.
+    /// Returns false if a write with these times is too fast for the list of the slowest writes, so that
+    /// <see cref="TryTake"/> would refuse it. It takes no lock.
     /// </summary>
     public bool MayTake(in ProposalTimes times) =>
         times.Ended - times.Began > Volatile.Read(ref fastestKept) || times.Ended >= Volatile.Read(ref minuteEnds);

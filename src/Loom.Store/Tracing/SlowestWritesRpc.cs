@@ -11,7 +11,10 @@ internal sealed class SlowestWritesRpc : IDisposable
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a response waits for the other members' timings of a write that has just ended.</summary>
+    /// <summary>
+    /// How long the response to a request for the slowest writes waits for the other members' timings of a write that
+    /// has just ended.
+    /// </summary>
     private static readonly TimeSpan PartsTimeout = TimeSpan.FromSeconds(1);
 
     private readonly MemberRpc rpc;

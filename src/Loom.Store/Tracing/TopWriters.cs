@@ -14,7 +14,8 @@ internal sealed class TopWriters
     private const int OneIn = 64;
 
     /// <summary>
-    /// The maximum number of sources that are counted separately. Writes of further sources count only in the total.
+    /// The maximum number of pairs of a user and a key prefix whose writes are counted separately. Writes of further
+    /// pairs count only in the total.
     /// </summary>
     private const int MaxSources = 256;
 
@@ -41,7 +42,10 @@ internal sealed class TopWriters
         }
     }
 
-    /// <summary>Returns the source with the most writes, or null if there were none.</summary>
+    /// <summary>
+    /// Returns the user and key prefix that have lately had the most writes through this replica, or null if there were
+    /// none.
+    /// </summary>
     public WriterReport? Top()
     {
         lock (gate)
@@ -91,7 +95,7 @@ internal sealed class TopWriters
     }
 }
 
-/// <summary>A source of many writes through one replica.</summary>
+/// <summary>A user and a key prefix that many of one replica's writes come from, with their rate.</summary>
 /// <param name="User">The user that writes. It is empty for the embedding process, and if authentication is not
 /// enabled.</param>
 /// <param name="Prefix">The first part of the written keys. It is empty for writes without keys, such as grants of

@@ -46,8 +46,8 @@ internal static class WriteAnalysis
     }
 
     /// <summary>
-    /// Returns the name of the lease holder that delayed the commit, and for how long. A holder that has since left the
-    /// cluster is named by its id.
+    /// Returns the name of the member with a read lease for which a commit had to wait, and for how long. A member that
+    /// has since left the cluster is named by its id.
     /// </summary>
     private static (string Name, TimeSpan Wait)? HolderOf(HolderWait? wait, IReadOnlyList<MemberPart> parts) =>
         wait is null

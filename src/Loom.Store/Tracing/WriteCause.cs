@@ -9,7 +9,7 @@ public enum WriteCause
     /// <summary>The members no longer have the timings of the write.</summary>
     Unknown = 0,
 
-    /// <summary>The member waited for a leader.</summary>
+    /// <summary>The write took longest waiting for its member to have a leader.</summary>
     Election = 1,
 
     /// <summary>The write waited in its member before it was sent.</summary>

@@ -6,7 +6,7 @@ namespace Loom.Administration;
 /// </summary>
 public sealed record WriteStages
 {
-    /// <summary>The wait for a leader.</summary>
+    /// <summary>How long the write waited for its member to have a leader.</summary>
     public required TimeSpan Election { get; init; }
 
     /// <summary>
@@ -23,7 +23,9 @@ public sealed record WriteStages
     /// </summary>
     public required TimeSpan Commit { get; init; }
 
-    /// <summary>The further wait for the member's own disk, if that was slower than the quorum.</summary>
+    /// <summary>
+    /// How much longer the write waited for its member's own disk, if that was slower than the quorum.
+    /// </summary>
     public required TimeSpan Flush { get; init; }
 
     /// <summary>The time until the member had applied the write to its data.</summary>

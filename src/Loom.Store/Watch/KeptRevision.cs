@@ -42,7 +42,9 @@ internal sealed class KeptRevision
     /// <summary>The bytes of memory that the revision's events would take.</summary>
     public long Bytes { get; }
 
-    /// <summary>Reads the next record, and returns false after the last.</summary>
+    /// <summary>
+    /// Reads the next of this revision's changes as an encoded record, and returns false after the last.
+    /// </summary>
     /// <param name="at">The offset of the next record. Start with 0.</param>
     /// <param name="record">The record.</param>
     public bool TryNext(ref int at, out ReadOnlyMemory<byte> record)
@@ -56,8 +58,8 @@ internal sealed class KeptRevision
     }
 
     /// <summary>
-    /// Creates the event for one of the records. It copies the bytes if there are other changes, because a caller that
-    /// keeps the event must not keep those in memory.
+    /// Creates the watch event for one of this revision's records. It copies the bytes if the revision has other
+    /// changes, because a caller that keeps the event must not keep those in memory.
     /// </summary>
     public PublishedEvent EventOf(ReadOnlyMemory<byte> record) =>
         PublishedEvent.Read(new(Revision, 0), Count == 1 ? record : record.ToArray());

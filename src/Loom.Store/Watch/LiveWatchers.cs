@@ -17,7 +17,9 @@ internal sealed class LiveWatchers(WatchLimits limits)
 
     public int Count => index.Count;
 
-    /// <summary>Makes a watcher live. It must have caught up.</summary>
+    /// <summary>
+    /// Adds a watcher to those that get each new revision as it is published. It must have caught up.
+    /// </summary>
     public void Join(Watcher watcher)
     {
         index.Add(watcher);
@@ -25,7 +27,7 @@ internal sealed class LiveWatchers(WatchLimits limits)
         watcher.Lag(false);
     }
 
-    /// <summary>Takes a live watcher out.</summary>
+    /// <summary>Removes a watcher from those that get each new revision as it is published.</summary>
     public void Remove(Watcher watcher) => index.Remove(watcher);
 
     /// <summary>

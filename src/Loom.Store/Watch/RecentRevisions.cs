@@ -24,14 +24,18 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     private long bytes;
     private bool keeps;
 
-    /// <summary>True if published revisions are kept. The first watch sets it.</summary>
+    /// <summary>
+    /// True if new revisions are kept in this buffer for watchers. It is set when the first watch starts.
+    /// </summary>
     public bool Keeps
     {
         get => Volatile.Read(ref keeps);
         set => Volatile.Write(ref keeps, value);
     }
 
-    /// <summary>Packs the changes of an entry before they are published. The applier calls it.</summary>
+    /// <summary>
+    /// Packs the changes of a log entry for watchers, before the changes are visible to readers. The applier calls it.
+    /// </summary>
     public void Stage(ReadOnlySpan<Change> changes)
     {
         if (!changes.IsEmpty && Keeps)
@@ -40,7 +44,10 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
         }
     }
 
-    /// <summary>Adds the staged revisions to the buffer. The applier calls it once they are published.</summary>
+    /// <summary>
+    /// Adds the revisions that <c>Stage</c> has packed to the buffer from which watchers read. The applier calls it
+    /// once they are visible to readers.
+    /// </summary>
     public void AddStaged()
     {
         if (staged.Count > 0)
@@ -70,7 +77,10 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
         }
     }
 
-    /// <summary>Empties the buffer, because the state was replaced by one at this revision.</summary>
+    /// <summary>
+    /// Empties the buffer of recent revisions for watchers, because the replica's state was replaced by one at
+    /// <paramref name="revision"/>.
+    /// </summary>
     public void Reset(long revision)
     {
         staged.Clear();
@@ -81,8 +91,8 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     }
 
     /// <summary>
-    /// Copies as many revisions as fit, starting at <paramref name="from"/>. Returns false if that revision is no
-    /// longer here, or not yet.
+    /// Copies as many buffered revisions as fit into <paramref name="copies"/>, starting at the revision
+    /// <paramref name="from"/>. Returns false if that revision is no longer in the buffer, or not yet.
     /// </summary>
     public bool TryCopy(long from, Span<KeptRevision> copies, out int count)
     {

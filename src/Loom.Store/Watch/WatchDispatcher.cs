@@ -29,7 +29,9 @@ internal sealed class WatchDispatcher : IAsyncDisposable
     private readonly Task running;
     private int signalled;
 
-    /// <summary>Starts the task.</summary>
+    /// <summary>
+    /// Starts the background task that delivers new revisions and progress notifications to the watches.
+    /// </summary>
     /// <param name="hub">The hub to drive.</param>
     /// <param name="failure">Returns why this member has failed, or null. It is polled.</param>
     /// <param name="progressInterval">How long a watch that wants progress marks must be quiet before it gets
@@ -54,7 +56,7 @@ internal sealed class WatchDispatcher : IAsyncDisposable
         running = RunAsync(closing.Token);
     }
 
-    /// <summary>Stops the task, and ends every watch.</summary>
+    /// <summary>Stops the background task that delivers revisions to the watches, and ends every watch.</summary>
     public async ValueTask DisposeAsync()
     {
         hub.Published = null;
@@ -115,8 +117,8 @@ internal sealed class WatchDispatcher : IAsyncDisposable
     private long Now => (long)time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>
-    /// Returns the progress interval of a watcher, in milliseconds. It has a jitter of up to a tenth, so that the marks
-    /// are not all sent at once.
+    /// Returns how long a watcher must be quiet before it gets a progress notification, in milliseconds. It has a
+    /// jitter of up to a tenth, so that the notifications are not all sent at once.
     /// </summary>
     private long Interval(Watcher watcher) =>
         progressMilliseconds + (progressMilliseconds * (long)(((ulong)watcher.Id * 2_654_435_761) % 100) / 1000);

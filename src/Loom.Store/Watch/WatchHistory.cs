@@ -138,7 +138,9 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// Reads one step by finding the range's versions in the index. Returns false if there are too many for that.
+    /// Adds a bounded number of a watch's past events to <paramref name="found"/>, by finding the versions of its keys
+    /// in the index. Returns false if there are too many versions for that. <paramref name="through"/> is the last
+    /// revision that it has read.
     /// </summary>
     private static bool TryReadByKeys(
         StateGeneration state,
@@ -173,7 +175,8 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// Reads one step by going through all changes of each revision. Returns the last revision that it has read.
+    /// Adds a bounded number of a watch's past events to <paramref name="found"/>, by going through all changes of each
+    /// revision from <paramref name="from"/> on. Returns the last revision that it has read.
     /// </summary>
     private static long ReadByRevisions(
         StateGeneration state,
@@ -239,8 +242,8 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// Reads the changes of a revision from the third on, and returns the bytes read. They are numbered without gaps,
-    /// so the first missing one marks the end.
+    /// Reads the changes of a revision from the third on, adds those that the watch wants to <paramref name="found"/>,
+    /// and returns the bytes read. Changes are numbered without gaps, so the first missing one marks the end.
     /// </summary>
     private static long ReadRest(IRecordReads records, WatchQuery query, long revision, List<PublishedEvent> found)
     {
@@ -270,7 +273,8 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// Throws if a record follows a missing one, because the missing one is then gone and does not mark the end.
+    /// Throws if <paramref name="results"/> has a change of a revision after the one that is
+    /// <paramref name="missing"/>. That one is then gone, and does not mark the end of the revision.
     /// </summary>
     private static void RequireEnd(ReadOnlySpan<ReadOnlyMemory<byte>> results, RecordKey missing)
     {
@@ -295,8 +299,8 @@ internal static class WatchHistory
     }
 
     /// <summary>
-    /// Reads records whose keys are in the range. Returns the last revision that fitted into the step, or null if all
-    /// did.
+    /// Reads the records at <paramref name="keys"/> as past events of a watch, and adds them to
+    /// <paramref name="found"/> up to a limit of bytes. Returns the last revision that fitted, or null if all did.
     /// </summary>
     private static long? ReadRecords(
         IRecordReads records,
@@ -337,8 +341,8 @@ internal static class WatchHistory
     private static LoomException Corruption(RecordGoneException gone) => RecordCodec.Malformed(gone.At, "is gone");
 
     /// <summary>
-    /// Returns a walk that collects the versions of a range from a revision on. One page of it is the
-    /// <see cref="IndexBudget"/>.
+    /// Returns a walk over the index that adds the positions of a range's versions to <paramref name="found"/>, from
+    /// the revision <paramref name="from"/> on. One page of the walk has <see cref="IndexBudget"/> versions.
     /// </summary>
     private static VersionPages Find(
         KeyIndex index,

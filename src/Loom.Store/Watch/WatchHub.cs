@@ -153,7 +153,10 @@ internal sealed class WatchHub
         EndAll(Refusals.Closed);
     }
 
-    /// <summary>Starts a watch. It may end at once, which its owner learns in the usual way.</summary>
+    /// <summary>
+    /// Starts a watch. It may end at once, for example if its start revision is compacted. Its
+    /// <see cref="IWatcherOwner"/> learns that as it does for any watch that ends.
+    /// </summary>
     /// <returns>The replica's current revision. A watch without a start revision delivers everything above
     /// it.</returns>
     public Revision Add(Watcher watcher)
@@ -215,7 +218,10 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>Removes a watch that has ended, at the moment when its owner is told so.</summary>
+    /// <summary>
+    /// Removes a watch that has ended from this member's watches, at the moment when its <see cref="IWatcherOwner"/> is
+    /// told of the end.
+    /// </summary>
     public void Forget(Watcher watcher)
     {
         lock (gate)
@@ -249,8 +255,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Notes that the reader of a watcher that is behind has read everything up to a revision. Returns the store's
-    /// newest revision.
+    /// Notes that a watcher which is catching up on past events has read everything up to the revision
+    /// <paramref name="upTo"/>. Returns the store's newest revision.
     /// </summary>
     public long Advance(Watcher watcher, long upTo)
     {
@@ -262,7 +268,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Hands out up to <paramref name="budget"/> revisions. Returns false if none is left. Any thread may call it.
+    /// Delivers up to <paramref name="budget"/> new revisions to the watchers that they concern. Returns false if none
+    /// is left. Any thread may call it.
     /// </summary>
     public bool Dispatch(int budget)
     {
@@ -300,8 +307,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Sends a progress mark to each watcher that wants them and has been quiet for its interval.
-    /// <paramref name="now"/> is in milliseconds of a monotonic clock.
+    /// Sends a progress notification, which has a revision but no event, to each watcher that wants them and has been
+    /// quiet for its interval. <paramref name="now"/> is in milliseconds of a monotonic clock.
     /// </summary>
     public void MarkProgress(long now, Func<Watcher, long> interval)
     {
@@ -327,8 +334,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Returns the revision through which all these watchers have been handed everything. Returns 0 if one of them is
-    /// behind, or waits for a later revision.
+    /// Returns the revision up to which all these watchers have been given all their events. Returns 0 if one of them
+    /// is still catching up, or waits for a later revision.
     /// </summary>
     public long Common(IEnumerable<Watcher> watchers)
     {

@@ -13,13 +13,15 @@ internal interface IWatcherOwner
     void Ready(Watcher watcher);
 
     /// <summary>
-    /// Reserves room in the owner's buffer for a revision that is about to be queued. The hub calls it in the order of
-    /// revisions.
+    /// Reserves room in this consumer's buffer for a revision that is about to be queued for one of its watchers. The
+    /// <see cref="WatchHub"/> calls it in the order of revisions.
     /// </summary>
     /// <returns>The bytes that were reserved, or a negative number if there is no room.</returns>
     long TryHold(PublishedRevision revision);
 
-    /// <summary>Releases bytes that <see cref="TryHold"/> has reserved.</summary>
+    /// <summary>
+    /// Releases bytes of this consumer's buffer for watch events that <see cref="TryHold"/> has reserved.
+    /// </summary>
     void Release(long bytes);
 }
 
@@ -54,7 +56,8 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     public long Id { get; init; }
 
     /// <summary>
-    /// The watcher's node in the index of live watchers, or null if it is not live. The hub's lock guards it.
+    /// This watcher's node in the index of the watchers that have caught up, or null if it is not among them. The lock
+    /// of the <see cref="WatchHub"/> guards it.
     /// </summary>
     public WatcherIndex.Node? Place { get; set; }
 
@@ -69,26 +72,26 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     public bool IsLive => Place is not null;
 
     /// <summary>
-    /// The first revision that the watcher lacks while it is behind, or the first that it wants while it is live. The
-    /// hub's lock guards it.
+    /// The first revision that this watcher lacks while it is catching up, or the first that it wants once it has
+    /// caught up. The lock of the <see cref="WatchHub"/> guards it.
     /// </summary>
     public long Next { get; set; }
 
     /// <summary>
-    /// True if the watcher is behind because it started in the past or was too slow, and not because the hub was late.
-    /// The hub sets it.
+    /// True if this watcher must catch up because it started in the past or was too slow, and not because the
+    /// <see cref="WatchHub"/> was late. The hub sets it.
     /// </summary>
     public bool ReadsHistory { get; set; }
 
     /// <summary>
-    /// The events for this watcher that the hub has collected from the revision that it is handing out, or null between
-    /// revisions.
+    /// The events for this watcher that the <see cref="WatchHub"/> has collected from the revision that it is
+    /// delivering, or null between revisions.
     /// </summary>
     public List<PublishedEvent>? Gathered { get; set; }
 
     /// <summary>
-    /// The time since which the watcher has got nothing, in milliseconds of the hub's clock. An event resets it to 0,
-    /// and the hub's next check for progress sets it again.
+    /// The time since which this watcher has got nothing, in milliseconds of a monotonic clock. An event resets it to
+    /// 0, and the next check for due progress notifications sets it again.
     /// </summary>
     public long QuietSince { get; set; }
 
@@ -108,7 +111,8 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         RecordCodec.IsTombstone(record) ? query.IncludeDeletes : query.IncludePuts;
 
     /// <summary>
-    /// Queues a revision for the hub. Returns false if there is no room, and the watcher has then fallen behind.
+    /// Queues the events of a revision for this watcher's reader. Returns false if there is no room, and the watcher
+    /// has then fallen behind. The <see cref="WatchHub"/> calls it.
     /// </summary>
     public bool TryPush(PublishedRevision revision, int maxQueued)
     {
@@ -137,7 +141,7 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     }
 
     /// <summary>
-    /// Sets whether the watcher is behind. If it is, the hub hands it nothing until its reader has caught up.
+    /// Sets whether this watcher has missed revisions. If it has, it gets no new ones until its reader has caught up.
     /// </summary>
     public void Lag(bool lacks)
     {
@@ -148,8 +152,9 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
     }
 
     /// <summary>
-    /// Records a progress mark at a revision, and signals the owner. Returns false, and does nothing, if events are
-    /// still queued or the watch has ended.
+    /// Queues a progress notification, which says that the watch has reached <paramref name="revision"/>, and signals
+    /// the <see cref="IWatcherOwner"/>. Returns false, and does nothing, if events are still queued or the watch has
+    /// ended.
     /// </summary>
     public bool TryMark(long revision)
     {
@@ -179,7 +184,9 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         Signal();
     }
 
-    /// <summary>Tells the owner that this watcher needs to be read, unless it has been told already.</summary>
+    /// <summary>
+    /// Tells the <see cref="IWatcherOwner"/> that this watcher has something to read, unless it has been told already.
+    /// </summary>
     public void Signal()
     {
         lock (gate)
@@ -228,7 +235,9 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         }
     }
 
-    /// <summary>The first revision in the queue, or long.MaxValue if the queue is empty.</summary>
+    /// <summary>
+    /// The oldest revision that is queued for this watcher's reader, or <c>long.MaxValue</c> if none is.
+    /// </summary>
     public long Head
     {
         get

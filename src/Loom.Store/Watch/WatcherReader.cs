@@ -12,8 +12,8 @@ internal sealed class WatcherReader(WatchHub hub)
     private const int RecentPage = 256;
 
     /// <summary>
-    /// Does one bounded step for a watcher, which may read from a disk. Only one thread at a time may call it for each
-    /// watcher.
+    /// Reads a bounded number of a watcher's next events, which may need the disk. Only one thread at a time may call
+    /// it for each watcher.
     /// </summary>
     /// <returns>The queued events, or the reason why the watch has ended. For a watcher that is behind, it is a part of
     /// what is missing, which may have no event in its range. If there is nothing to do, the result says that the
@@ -76,8 +76,8 @@ internal sealed class WatcherReader(WatchHub hub)
     }
 
     /// <summary>
-    /// Lets a watcher that is behind, and whose queue is empty, catch up by one step. If nothing is missing any more,
-    /// the watcher becomes live.
+    /// Adds a bounded number of the events that a watcher has missed to <paramref name="found"/>. Its queue must be
+    /// empty. If nothing is missing any more, the watcher gets new revisions directly from then on.
     /// </summary>
     private CaughtUp Catch(Watcher watcher, List<PublishedEvent> found)
     {
@@ -102,7 +102,8 @@ internal sealed class WatcherReader(WatchHub hub)
     }
 
     /// <summary>
-    /// Returns the event as this watcher wants it. The previous pair is read only if the watcher asks for it.
+    /// Returns the event for a change as this watcher wants it. The key's previous value is read and included only if
+    /// the watcher asks for it.
     /// </summary>
     private WatchEvent Shape(Watcher watcher, PublishedEvent change)
     {
@@ -157,8 +158,8 @@ internal sealed class WatcherReader(WatchHub hub)
     }
 
     /// <summary>
-    /// Adds a watcher's events from some recent revisions, as many as one batch may hold. Returns the revision through
-    /// which they are complete.
+    /// Adds the events that a watcher wants from these recent revisions to <paramref name="found"/>, as many as one
+    /// message may hold. Returns the revision up to which they are complete.
     /// </summary>
     private static long Select(Watcher watcher, ReadOnlySpan<KeptRevision> revisions, List<PublishedEvent> found)
     {
@@ -188,7 +189,7 @@ internal sealed class WatcherReader(WatchHub hub)
     private readonly record struct CaughtUp(long Revision, long Current, bool IsHistory);
 }
 
-/// <summary>The result of one step of a watcher's reader.</summary>
+/// <summary>The result of reading a watcher once: its next events, the reason why it has ended, or neither.</summary>
 /// <param name="Batch">The events or the progress mark to deliver, or null.</param>
 /// <param name="End">The reason why the watch has ended, or null.</param>
 /// <param name="Rests">True if the watcher is idle, and its owner will be signalled when there is more. If false, read

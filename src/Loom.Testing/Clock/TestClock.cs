@@ -53,14 +53,17 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
 
     public WatchedWorkers Workers => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
-    /// <summary>The current time, in ticks since the start.</summary>
+    /// <summary>The current simulated time, in ticks since the test's clock started.</summary>
     public long Now => Volatile.Read(ref now);
 
     public DateTimeOffset UtcNow => start.ToUniversalTime().AddTicks(Now);
 
     public long After(long ticks) => ticks > long.MaxValue - now ? long.MaxValue : now + ticks;
 
-    /// <summary>Wakes an advance that waits at a brake. The caller must hold the lock.</summary>
+    /// <summary>
+    /// Wakes a call that is advancing the test's clock and waits for a <see cref="ClockBrake"/>, after a brake was
+    /// moved or removed. The caller must hold the clock's lock.
+    /// </summary>
     public void BrakesChanged()
     {
         released?.SetResult();

@@ -18,8 +18,8 @@ namespace Loom.Testing.Cluster;
 internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
 {
     /// <summary>
-    /// The least time that one round of steps takes, in nanoseconds. Time must pass in each round, or a run would never
-    /// reach its limit.
+    /// The least simulated time that passes each time the loop has let the members work, in nanoseconds. Time must
+    /// always pass, or the loop would never reach its time limit.
     /// </summary>
     private const long Round = 10_000;
 
@@ -33,10 +33,14 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
 
     public LeaseTime LeaseTime { get; } = new();
 
-    /// <summary>The current time of consensus, in nanoseconds.</summary>
+    /// <summary>
+    /// The simulated time that Raft's timeouts count, in nanoseconds. It is separate from the test's clock.
+    /// </summary>
     public long Now { get; private set; } = 1_000_000_000;
 
-    /// <summary>The deadline of a call that starts now, in the time of consensus.</summary>
+    /// <summary>
+    /// The deadline of a request that starts now, in the simulated time of Raft's timeouts (<c>Now</c>).
+    /// </summary>
     public long Deadline => Now + (options.RequestTimeout.Ticks * NanosecondsPerTick);
 
     /// <summary>The member that is the leader and reaches a quorum, or null if there is none.</summary>
@@ -56,8 +60,8 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
     }
 
     /// <summary>
-    /// Passes a call to a member, and runs the members until <paramref name="isDone"/> returns true and the cluster is
-    /// at rest.
+    /// Passes a call to a member, and runs all members until <paramref name="isDone"/> returns true and those in the
+    /// quorum have applied the leader's whole log.
     /// </summary>
     public void Ask(SteppedMember member, ReplicaEvent call, Func<bool> isDone)
     {

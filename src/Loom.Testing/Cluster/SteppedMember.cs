@@ -89,8 +89,8 @@ internal sealed class SteppedMember
     public bool Runs => !IsDead && replica.Failure is null;
 
     /// <summary>
-    /// When the member needs its next step, in nanoseconds of the time of consensus. It is 0 if the member needs one at
-    /// once.
+    /// When this simulated member must next be run, in nanoseconds of the time that Raft's timeouts count. It is 0 if
+    /// the member has work now.
     /// </summary>
     public long DueAt
     {

@@ -91,8 +91,8 @@ internal static class GatewayContext
     }
 
     /// <summary>
-    /// A response that never counts as started. gRPC therefore puts its status into the headers, where
-    /// <see cref="GatewayCall"/> reads it.
+    /// The synthetic HTTP response of a gRPC call that the JSON gateway makes. It never counts as started, so gRPC puts
+    /// its status into the headers, where <see cref="GatewayCall"/> reads it.
     /// </summary>
     private sealed class Response(HttpContext outer) : HttpResponseFeature
     {

@@ -25,7 +25,9 @@ internal sealed class GatewayRequests(JsonBody body, MethodDescriptor method) : 
         return waiting is not null;
     }
 
-    /// <summary>Sends the request that was read last to the call, or an empty request if there is none.</summary>
+    /// <summary>
+    /// Passes the request that was last read from the JSON body to the gRPC call, or an empty request if there is none.
+    /// </summary>
     public async ValueTask SendAsync(GatewayCall call, CancellationToken cancellationToken)
     {
         await call.SendAsync(Take(), cancellationToken);

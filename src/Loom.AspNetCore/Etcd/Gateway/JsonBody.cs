@@ -10,7 +10,10 @@ internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string messag
 {
     public Grpc.Core.StatusCode Code { get; } = code;
 
-    /// <summary>True if the body is within its limits, but other requests hold the memory that it needs.</summary>
+    /// <summary>
+    /// True if the JSON body was refused although it is within its limits, because other requests hold the memory that
+    /// it needs.
+    /// </summary>
     public bool IsBusy { get; init; }
 
     public static JsonBodyException Malformed(string why) =>
@@ -29,7 +32,8 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     private long held;
 
     /// <summary>
-    /// Returns the bytes of the next value, which are valid until the next call, or null if the body has ended.
+    /// Returns the bytes of the next JSON value in the request's body, or null if the body has ended. They are valid
+    /// until the next call.
     /// </summary>
     /// <exception cref="JsonBodyException">The value is cut short, too deep, too large or too slow, or the budget has
     /// no memory for it now.</exception>
@@ -73,7 +77,10 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         }
     }
 
-    /// <summary>Returns the memory of the last value to the budget. Its bytes must not be used afterwards.</summary>
+    /// <summary>
+    /// Returns the memory of the JSON value that was read last to the <see cref="RequestBudget"/>. The value's bytes
+    /// must not be used afterwards.
+    /// </summary>
     public void Release()
     {
         if (held > 0)
@@ -107,7 +114,8 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     }
 
     /// <summary>
-    /// Adds bytes to the current value, up to <paramref name="consumed"/>, and returns whether the value is complete.
+    /// Appends bytes of the buffer to the JSON value that is being read, and returns whether that value is complete.
+    /// <paramref name="consumed"/> is the position after the last byte taken.
     /// </summary>
     private bool Take(in ReadOnlySequence<byte> buffer, out SequencePosition consumed)
     {
@@ -149,8 +157,8 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     }
 
     /// <summary>
-    /// Throws if the bytes so far are not valid JSON. A malformed value may never end, and so run into a limit. Its
-    /// sender must then hear of the syntax error, and not be told to try again.
+    /// Throws if the bytes that were read of the current value are not the start of valid JSON. A malformed value may
+    /// never end, and so run into a limit. Its sender must then hear of the syntax error, and not be told to try again.
     /// </summary>
     private void RefuseIfMalformed()
     {

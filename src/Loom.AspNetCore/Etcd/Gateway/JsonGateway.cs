@@ -187,8 +187,9 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
     }
 
     /// <summary>
-    /// Passes the requests of the body to the call as they arrive. As in etcd, the first one that cannot be read ends
-    /// the requests, and the responses go on.
+    /// Passes the requests in a JSON body to a streaming gRPC call as they arrive. <paramref name="isAny"/> says
+    /// whether a first request was read already. As in etcd, the first request that cannot be read ends the request
+    /// stream, and the responses go on.
     /// </summary>
     private static async Task SendAllAsync(
         GatewayCall call,

@@ -21,15 +21,17 @@ internal sealed class JsonScanner
     // The last byte outside of strings that was not white space.
     private char previous;
 
-    /// <summary>The number of values that have started so far, counting the outermost one and all inside it.</summary>
+    /// <summary>
+    /// The number of JSON values that the scanner has met so far, counting the outermost one and all inside it.
+    /// </summary>
     public int Values { get; private set; }
 
-    /// <summary>True if the value has ended with the last byte taken.</summary>
+    /// <summary>True once the scanner has taken the last byte of the outermost JSON value.</summary>
     public bool IsDone => Values > 0 && depth == 0 && !isInString && lettersLeft == 0;
 
     /// <summary>
-    /// Scans bytes up to the end of the value, and returns how many it has taken. The caller must skip the white space
-    /// before a value.
+    /// Scans the next bytes of a JSON value, stops at its end, and returns how many bytes it has consumed. The caller
+    /// must skip the white space before a value.
     /// </summary>
     /// <exception cref="JsonBodyException">The value is nested too deeply, or starts with a byte that no request starts
     /// with.</exception>

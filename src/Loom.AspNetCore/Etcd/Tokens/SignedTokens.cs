@@ -34,7 +34,9 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
     /// </summary>
     public SignedTokens By(TimeProvider cluster) => time == TimeProvider.System ? new(key, timeToLive, cluster) : this;
 
-    /// <summary>Throws if this member cannot issue tokens.</summary>
+    /// <summary>
+    /// Throws if this member cannot sign login tokens (JWT), because it has only the key that verifies them.
+    /// </summary>
     /// <exception cref="RpcException">The member has only the public key.</exception>
     public void RequireIssuer()
     {

@@ -37,8 +37,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     public bool IsShortOfSpace => held.Worker.IsShortOfSpace || held.Waited.WaitsFor == JournalFullException.WaitsFor;
 
     /// <summary>
-    /// The position of the first result that is being written, or null if none is. The workflow may receive only
-    /// results before it.
+    /// The position, in the order of a workflow's results, of the first one that is still being written to the store,
+    /// or null if none is. The workflow may receive only results before it.
     /// </summary>
     public StepOrder? FirstWriting
     {
@@ -59,16 +59,16 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     public JobKeys KeysOf(StepRecord child) => child.Queue == held.Keys.Queue ? held.Keys : new(child.Queue!);
 
     /// <summary>
-    /// Returns whether the stored entry of a step already shows that this attempt is running, so that it need not be
-    /// written.
+    /// Returns whether the job's journal already shows the step or undo in <paramref name="begun"/> as running, so that
+    /// the start of this attempt need not be written.
     /// </summary>
     public bool Shows(StepRecord begun) =>
         entries.Find(begun.Key) is { DueAt: null } shown && shown.State == begun.State && shown.Undo == begun.Undo;
 
     /// <summary>
-    /// Returns the entry to write for a call that ends now: as done, or as failed for good if there is an
-    /// <paramref name="error"/>. It reserves the call's position in the order of delivery, until the caller calls
-    /// <see cref="Release"/>.
+    /// Returns the journal entry to write for a step, a wait or a child that ends now: as done, or as failed for good
+    /// if there is an <paramref name="error"/>. It reserves a position in the order in which the workflow receives
+    /// results, until the caller calls <see cref="Release"/>.
     /// </summary>
     public StepRecord Ended(StepCall call, StepRecord entry, string? error)
     {
@@ -130,8 +130,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
             : Task.CompletedTask;
 
     /// <summary>
-    /// Writes an entry that only this worker changes, together with the application's own writes if there are any. It
-    /// throws if the stored entry has changed meanwhile.
+    /// Writes the journal entry of a step, which only this worker changes, together with the application's own writes
+    /// if there are any. It throws if the stored entry has changed meanwhile.
     /// </summary>
     public async Task WriteStepAsync(StepRecord entry, Func<LoomTransaction, Task>? commit)
     {
@@ -147,8 +147,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     public ValueTask ReadAsync() => held.RepeatAsync(() => held.Reads.StepsAsync(held.Record, Entries, held.Token));
 
     /// <summary>
-    /// Enqueues a child, and writes its entry in the same transaction. This is used for the first call, for a retry,
-    /// and for the child's undo.
+    /// Enqueues a child job, and writes its entry to the parent's journal in the same transaction. This is used when
+    /// the workflow first calls the child, for a retry, and for the child's undo.
     /// </summary>
     /// <exception cref="InvalidOperationException">A child of another parent has the same id.</exception>
     public async Task EnqueueAsync(StepRecord entry, JobRecord child, IEnumerable<Operation> more)
@@ -229,8 +229,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     }
 
     /// <summary>
-    /// Returns the pause before the grant of a lease for the step's own puts is retried, or null to give up. It also
-    /// waits for a full store, because the finished step would otherwise run again.
+    /// Returns how long to wait before retrying the grant of a lease that a step's own puts need for their time to
+    /// live, or null to give up. It also waits for a full store, because the finished step would otherwise run again.
     /// </summary>
     private TimeSpan? PauseBeforeRegrant(LoomException error) =>
         JobRunner.CanBeMended(error) && !held.Token.IsCancellationRequested
@@ -238,9 +238,9 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
             : held.PauseBeforeRetry(error);
 
     /// <summary>
-    /// Sends the write of an entry. A new entry must leave a tenth of the quota free, so that jobs can still be
-    /// claimed, ended and undone (rule J5). Only a step that has already done work, and a job that is stopped, may use
-    /// that reserve.
+    /// Sends the write of a journal entry. A new entry must leave a tenth of the storage quota free, so that jobs can
+    /// still be claimed, ended and undone (rule J5). Only a step that has already done work, and a job that is stopped,
+    /// may use that reserve.
     /// </summary>
     /// <exception cref="JournalFullException">The call has not started, and must wait for space.</exception>
     private async ValueTask<TransactionResult> SendLeavingReserveAsync(
@@ -274,9 +274,9 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     }
 
     /// <summary>
-    /// Sends the write of an entry until its outcome is known. The step has done its work by now, so this waits while
-    /// the store is full, and no token cancels a try. If a guard may have failed, it reads the entry to see whether an
-    /// earlier try has stored it.
+    /// Sends the write of a journal entry until its outcome is known. The step has done its work by now, so this waits
+    /// while the store is full, and no token cancels a try. If a condition in <paramref name="guards"/> may have
+    /// failed, it reads the entry to see whether an earlier try has stored it.
     /// </summary>
     private async ValueTask<TransactionResult> SendAsync(
         StepRecord entry,

@@ -24,8 +24,8 @@ internal sealed class Mailbox(HeldJob held)
     public string? Problem { get; private set; }
 
     /// <summary>
-    /// A condition that holds only if no signal has arrived since the last refresh. The write of a timeout has it, so
-    /// that a wait never times out although its signal is there.
+    /// A condition that holds only if the job has got no signal since its signals were last read. The write that
+    /// records the timeout of a wait has it, so that a wait never times out although its signal is there.
     /// </summary>
     public Compare HasNothingNew => Conditions.Missing(JobKeys.SignalKey(keys, Seen + 1));
 
@@ -105,7 +105,8 @@ internal sealed class Mailbox(HeldJob held)
     }
 
     /// <summary>
-    /// Records the end of a wait and deletes its signal in one transaction, so that each signal is delivered once.
+    /// Records in the job's journal that a wait has received <paramref name="signal"/>, and deletes that signal in the
+    /// same transaction, so that each signal is delivered once.
     /// </summary>
     public async Task TakeAsync(Journal journal, StepRecord ended, SignalRecord signal)
     {

@@ -14,28 +14,32 @@ internal sealed class OpenCalls
 
     public int Count => all.Count;
 
-    /// <summary>All open calls, in the order in which the workflow has made them.</summary>
+    /// <summary>
+    /// All unfinished steps, waits and children of the workflow, in the order in which it has called them.
+    /// </summary>
     public IEnumerable<StepCall> All => all;
 
     /// <summary>
-    /// How many open calls are steps or children. A job ends only after those have, even if its workflow does not await
-    /// them.
+    /// How many steps and children of the workflow have not ended. A job ends only after those have, even if its
+    /// workflow does not await them.
     /// </summary>
     public int Unfinished { get; private set; }
 
-    /// <summary>How many open calls are steps.</summary>
+    /// <summary>How many steps of the workflow have not ended.</summary>
     public int Steps { get; private set; }
 
     /// <summary>The waits for signals, in the order in which they were made.</summary>
     public List<StepCall> SignalWaits { get; } = [];
 
     /// <summary>
-    /// The calls that <see cref="StepWork"/> must examine, because they are new, their time has come, or their entry
-    /// has changed without ending.
+    /// The workflow's steps, waits and children that <see cref="StepWork"/> must examine, because they are new, their
+    /// time has come, or their journal entry has changed without ending.
     /// </summary>
     public Queue<StepCall> ToExamine { get; } = [];
 
-    /// <summary>The first time at which a call needs work, or null if none waits for a time.</summary>
+    /// <summary>
+    /// The earliest time at which a step or a wait of the workflow needs work, or null if none waits for a time.
+    /// </summary>
     public DateTimeOffset? NextDue
     {
         get
@@ -73,7 +77,10 @@ internal sealed class OpenCalls
         }
     }
 
-    /// <summary>Removes a call, and returns false if it was not open.</summary>
+    /// <summary>
+    /// Removes a step, a wait or a child from the workflow's unfinished ones, and returns false if it was not among
+    /// them.
+    /// </summary>
     public bool Remove(StepCall call)
     {
         if (!all.Remove(call))
@@ -104,7 +111,10 @@ internal sealed class OpenCalls
         }
     }
 
-    /// <summary>Puts the calls whose time has come into <see cref="ToExamine"/>.</summary>
+    /// <summary>
+    /// Queues the workflow's steps and waits whose time has come in <see cref="ToExamine"/>, so that the worker
+    /// continues them.
+    /// </summary>
     public void FireTimers(DateTimeOffset now)
     {
         while (NextDue <= now)

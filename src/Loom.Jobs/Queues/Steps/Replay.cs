@@ -103,12 +103,15 @@ internal sealed class Replay
     public StepFailures Failures { get; } = new();
 
     /// <summary>
-    /// The keys of the failures and the cancel that a retry of the job has taken back. They are not delivered, so their
-    /// calls count as open and run again.
+    /// The journal keys of the recorded failures, and of the cancel, that a retry of the job has withdrawn. The
+    /// workflow does not receive them, so the failed steps, waits and children run again.
     /// </summary>
     public HashSet<string> TakenBack { get; init; } = [];
 
-    /// <summary>The position of the last result or failure that was delivered to the workflow.</summary>
+    /// <summary>
+    /// The position, in the order of the job's recorded results, of the last result or failure that the workflow has
+    /// received.
+    /// </summary>
     public StepOrder Delivered { get; private set; }
 
     /// <summary>
@@ -118,7 +121,8 @@ internal sealed class Replay
     public DateTimeOffset Now { get; private set; }
 
     /// <summary>
-    /// The position at which the cancel of the job was delivered to the workflow, or null if it was not.
+    /// The position, in the order of the job's recorded results, at which the workflow has received the cancel of its
+    /// job, or null if it has not.
     /// </summary>
     public StepOrder? CancelledAt { get; private set; }
 
@@ -135,22 +139,23 @@ internal sealed class Replay
     public bool IsFinished => running is { IsCompleted: true } || Thrown is not null || Context.Successor is not null;
 
     /// <summary>
-    /// Whether the job was waiting at this point for a call that this version has dropped with <c>DropStep</c>.
+    /// Whether the job's journal has an unfinished step, wait or child at this point of the replay that this version of
+    /// the workflow has dropped with <c>DropStep</c>.
     /// </summary>
     public bool HasDroppedOpenCall =>
         unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
 
     /// <summary>
-    /// The exception that a new call must throw in place of running, or null if the call may run. It is set if the job
-    /// is cancelled and the calling branch of the workflow has not received the cancel, for example because it was
-    /// waiting for a semaphore.
+    /// The exception that a new step, wait or child must throw in place of running, or null if it may run. It is set if
+    /// the job is cancelled and the calling branch of the workflow has not received the cancel, for example because it
+    /// was waiting for a semaphore.
     /// </summary>
     public JobCanceledException? UnseenCancel =>
         CancelledAt is not null && !scheduler.HasCallerSeenCancel ? new JobCanceledException(cancelReason) : null;
 
     /// <summary>
-    /// Whether an earlier run has made a call at this point or later, so that the workflow's code is running a second
-    /// time.
+    /// Whether the workflow's code is running a second time, because the journal has a step, a wait or a child that it
+    /// called at this point or later.
     /// </summary>
     public bool IsReplaying => Entries.LastAfter?.CompareTo(Delivered) >= 0;
 
@@ -191,8 +196,8 @@ internal sealed class Replay
     }
 
     /// <summary>
-    /// Returns the first recorded call that this replay has neither made nor dropped, or null if the workflow follows
-    /// its journal.
+    /// Returns the first step, wait or child in the job's journal that the replayed workflow has neither called nor
+    /// dropped, or null if the workflow follows its journal.
     /// </summary>
     public StepRecord? FirstMissed() =>
         unasked
@@ -204,8 +209,8 @@ internal sealed class Replay
         byName.GetValueOrDefault(entry.Name) is { } call && call.Kind == entry.Kind ? call : null;
 
     /// <summary>
-    /// Returns whether an entry has a result or a failure to deliver. A failure that a retry has taken back does not
-    /// count.
+    /// Returns whether a journal entry has a result or a failure to deliver to the workflow. A failure that a retry of
+    /// the job has withdrawn does not count.
     /// </summary>
     public bool IsEnd(StepRecord entry) =>
         entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Held.Record.Revival);
@@ -265,14 +270,14 @@ internal sealed class Replay
     public void Drop(string name) => dropped.Add(name);
 
     /// <summary>
-    /// Returns the version of the workflow that first came past the current point. That is this version, unless an
-    /// earlier run has made further calls.
+    /// Returns the version of the workflow that first took this job past the current point of its code. That is the
+    /// running version, unless the journal has later steps, waits or children.
     /// </summary>
     public int VersionHere() => IsReplaying ? Entries.VersionAfter(Delivered) : Version;
 
     /// <summary>
-    /// Queues a call for delivery if its entry has ended. Otherwise it queues the call for <see cref="StepWork"/>,
-    /// because it may need work.
+    /// Queues the result of a step, a wait or a child for delivery to the workflow, if the journal has one. Otherwise
+    /// it queues the call for <see cref="StepWork"/>, because it may need work.
     /// </summary>
     public void Examine(StepCall call)
     {
@@ -316,7 +321,10 @@ internal sealed class Replay
         return byName.Count == MaxCalls || isTooLarge ? WorkflowFaults.TooManyCalls(MaxCalls, MaxMebibytes) : null;
     }
 
-    /// <summary>Fails a new call with the cancel, without running or recording it.</summary>
+    /// <summary>
+    /// Fails a step, a wait or a child that the workflow calls after its job was cancelled, without running or
+    /// recording it.
+    /// </summary>
     private void EndPastCancel(StepCall call, JobCanceledException cancel)
     {
         // A loop that awaits none of its calls directly never receives the cancel. So we end the workflow after too
@@ -403,8 +411,8 @@ internal sealed class Replay
     }
 
     /// <summary>
-    /// Stops a replay whose workflow blocks, and fails its last call. A workflow that blocks on that call would
-    /// otherwise hold a thread of the pool for ever.
+    /// Stops a replay whose workflow blocks its thread, and fails the task of the last step, wait or child that it has
+    /// called. A workflow that blocks on that task would otherwise hold a thread of the pool for ever.
     /// </summary>
     private void Unblock()
     {
@@ -415,8 +423,8 @@ internal sealed class Replay
     }
 
     /// <summary>
-    /// Notes for each open wait whether any code would receive its signal now. A wait that has lost a race must not
-    /// take one (rule J11).
+    /// Notes for each of the workflow's waits for a signal whether any code still awaits it. A wait that has lost a
+    /// <c>Task.WhenAny</c> must not take a signal (rule J11).
     /// </summary>
     private void NoteAwaitedSignals()
     {
@@ -427,7 +435,8 @@ internal sealed class Replay
     }
 
     /// <summary>
-    /// Completes the task of one call from its entry, and runs the workflow until it can do nothing more.
+    /// Completes the task of a step, a wait or a child with the result in its journal entry, and runs the workflow
+    /// until it can do nothing more.
     /// </summary>
     private void Deliver(StepRecord entry)
     {

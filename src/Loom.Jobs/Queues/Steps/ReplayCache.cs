@@ -11,8 +11,8 @@ namespace Loom.Jobs;
 internal sealed class ReplayCache
 {
     /// <summary>
-    /// A workflow with fewer entries is not cached, and is replayed in each run. That is cheap, and lets ordinary tests
-    /// find code that goes wrong in a replay.
+    /// A suspended workflow with fewer journal entries than this is not kept in memory, and is replayed whenever its
+    /// job continues. That is cheap, and lets ordinary tests find code that goes wrong in a replay.
     /// </summary>
     private const int MinEntries = 32;
 

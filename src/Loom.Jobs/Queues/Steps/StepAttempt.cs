@@ -26,8 +26,8 @@ namespace Loom.Jobs;
 internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord begun, bool isUndo)
 {
     /// <summary>
-    /// An attempt that runs longer than this gets an entry, so that the timeline shows it. A faster step without an
-    /// undo costs only one write, at its end.
+    /// A step whose attempt runs longer than this is written to the job's journal while it runs, so that the timeline
+    /// shows it. A faster step without an undo costs only one write, at its end.
     /// </summary>
     private static readonly TimeSpan ShownAfter = TimeSpan.FromMilliseconds(250);
 
@@ -44,17 +44,20 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
 
     public required TimeSpan? Timeout { get; init; }
 
-    /// <summary>The step's entry as it is while the attempt runs, with the last saved progress.</summary>
+    /// <summary>The step's journal entry as it is while this attempt runs, with the last saved progress.</summary>
     public StepRecord Begun => begun;
 
     /// <summary>Whether the attempt has saved a progress that differs from the one before.</summary>
     public bool HasProgressed { get; private set; }
 
-    /// <summary>Whether the function has ignored its cancelled token, and may still be running.</summary>
+    /// <summary>
+    /// Whether the step's function has ignored its cancelled token, so that the worker no longer waits for it. It may
+    /// still be running.
+    /// </summary>
     public bool WasAbandoned { get; private set; }
 
     /// <summary>
-    /// The writes that the function has added with <c>CommitWithStep</c>, or null if it has added none.
+    /// The writes that the step's function has added with <c>CommitWithStep</c>, or null if it has added none.
     /// </summary>
     public Func<LoomTransaction, Task>? Commit { get; private set; }
 
@@ -117,7 +120,10 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         }
     }
 
-    /// <summary>Stores a progress in the step's entry, together with the caller's own writes.</summary>
+    /// <summary>
+    /// Stores the step's progress in its journal entry, in one transaction with the writes that
+    /// <paramref name="build"/> adds.
+    /// </summary>
     public async Task SaveAsync(ReadOnlyMemory<byte> progress, Func<LoomTransaction, Task>? build)
     {
         await writing.WaitAsync().ConfigureAwait(false);

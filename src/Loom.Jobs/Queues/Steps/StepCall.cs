@@ -44,7 +44,7 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>Deserializes a stored result to the type that the workflow expects.</summary>
     public Func<ReadOnlyMemory<byte>, object?> Read { get; set; } = null!;
 
-    /// <summary>The task that the call has returned to the workflow.</summary>
+    /// <summary>The task that the workflow awaits for this step, wait or child.</summary>
     public Task Task { get; set; } = null!;
 
     /// <summary>
@@ -62,17 +62,27 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <inheritdoc cref="StepRecord.WorkflowTime"/>
     public DateTimeOffset WorkflowTime { get; set; }
 
-    /// <summary>Whether the call's result or failure is known, and has been delivered or waits to be.</summary>
+    /// <summary>
+    /// Whether the result or failure of this step, wait or child is known, whether or not the workflow has received it
+    /// yet.
+    /// </summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>Whether the call's step is running or queued to run, or its entry is being written.</summary>
+    /// <summary>
+    /// Whether this step is running or queued to run, or the journal entry of this step, wait or child is being
+    /// written.
+    /// </summary>
     public bool IsBusy { get; set; }
 
-    /// <summary>When <see cref="StepWork"/> must examine the call again, or null if it waits for no time.</summary>
+    /// <summary>
+    /// When the worker must next do something for this step, wait or child (<see cref="StepWork"/>), or null if it
+    /// waits for no time.
+    /// </summary>
     public DateTimeOffset? DueAt { get; set; }
 
     /// <summary>
-    /// The position that is reserved for the call's result while that is being written, or else null.
+    /// The position that is reserved for this call's result in the order in which the workflow receives results. It is
+    /// null unless that result is being written to the journal.
     /// </summary>
     public StepOrder? Writing { get; set; }
 
@@ -80,7 +90,8 @@ internal sealed class StepCall(JobStepKind kind, string name)
     public bool WasAwaited { get; set; }
 
     /// <summary>
-    /// For a wait for a signal, which code would receive the signal. While that is none, the wait takes no signal.
+    /// If this is a wait for a signal, which code of the workflow awaits it and would receive the signal. While no code
+    /// does, the wait takes no signal.
     /// </summary>
     public Receiver Receiver { get; set; } = Receiver.Workflow;
 

@@ -23,8 +23,8 @@ internal sealed class StepFailures
     private readonly List<Task> racers = [];
 
     /// <summary>
-    /// A task that has failed in this turn and resumed the workflow, while the workflow has thrown nothing since. It is
-    /// null if there is none.
+    /// A failed task that has resumed the workflow during the delivery of the current result, while the workflow has
+    /// thrown nothing since, as happens to the winner of <c>Task.WhenAny</c>. It is null if there is none.
     /// </summary>
     public Task? FailedWinner => racers.Find(HasFailed);
 
@@ -49,7 +49,10 @@ internal sealed class StepFailures
         return failure;
     }
 
-    /// <summary>Starts a new turn. Call it just before the task of <paramref name="call"/> is completed.</summary>
+    /// <summary>
+    /// Starts to track which tasks the result of <paramref name="call"/> completes, to notice a failure that resumes
+    /// the workflow without an exception. Call it just before that call's task is completed.
+    /// </summary>
     public void BeginTurn(StepCall call)
     {
         racers.Clear();
@@ -68,8 +71,8 @@ internal sealed class StepFailures
     public void NoteThrown() => racers.RemoveAll(HasFailed);
 
     /// <summary>
-    /// Returns the entry whose failure has ended the workflow, or null if the workflow has failed for a reason of its
-    /// own.
+    /// Returns the journal entry of the step, wait or child whose failure has ended the workflow, or null if the
+    /// workflow has failed for a reason of its own.
     /// </summary>
     /// <param name="failure">The exception that the workflow has thrown.</param>
     /// <param name="last">
@@ -109,8 +112,8 @@ internal sealed class StepFailures
         ?? Unobserved().FirstOrDefault(one => !one.WasAwaited || FailureIn(one.Exception) is null).Exception;
 
     /// <summary>
-    /// Returns the first exception that has ended a helper method which no code awaits, and that comes from a step
-    /// called after the cancel. It returns null if there is none.
+    /// Returns the first failure of a clean-up step, which the workflow has called after it received the cancel, that
+    /// has ended a helper method which no code awaits. It returns null if there is none.
     /// </summary>
     public Exception? FirstOfCleanUp(StepOrder cancel) =>
         Unobserved()
@@ -118,8 +121,8 @@ internal sealed class StepFailures
             .FirstOrDefault(one => EntryOf(one, default)?.After.CompareTo(cancel) >= 0);
 
     /// <summary>
-    /// Returns the entries of the failures after a position that were never thrown in the workflow's code, because
-    /// <c>Task.WhenAll</c> threw another one.
+    /// Returns the journal entries of the failures that the workflow has received after the position
+    /// <paramref name="place"/>, but that were never thrown in its code because <c>Task.WhenAll</c> threw another one.
     /// </summary>
     public IEnumerable<StepRecord> UnthrownAfter(StepOrder place) =>
         all.Where(one => !one.WasThrown && one.Entry.Order.CompareTo(place) > 0).Select(one => one.Entry);
@@ -141,7 +144,8 @@ internal sealed class StepFailures
     private sealed record DeliveredFailure(StepCall Call, StepRecord Entry, StepFailedException Failure)
     {
         /// <summary>
-        /// Whether the failure was thrown in the workflow's code. Only a throw gives an exception a stack trace.
+        /// Whether this failure of a step, a wait or a child was thrown in the workflow's code. Only a throw gives an
+        /// exception a stack trace.
         /// </summary>
         public bool WasThrown => Failure.StackTrace is not null;
     }

@@ -17,7 +17,8 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
     private readonly HeldJob held = job.Held;
 
     /// <summary>
-    /// The error of the last failed attempt under this claim, for the job's record. It is null if none has failed.
+    /// The error of the last failed attempt of a step since this worker claimed the job, for the job's record. It is
+    /// null if none has failed.
     /// </summary>
     public string? LastError { get; private set; }
 
@@ -201,8 +202,8 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
     }
 
     /// <summary>
-    /// Runs a function, and records its success or its failure. If the attempt is interrupted, this throws and records
-    /// neither, because that does not count as a failure.
+    /// Runs the function of a step or an undo, and records its success or its failure in the job's journal. If the
+    /// attempt is interrupted, this throws and records neither, because that does not count as a failure.
     /// </summary>
     private async Task AttemptAsync(
         StepAttempt attempt,

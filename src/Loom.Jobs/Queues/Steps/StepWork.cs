@@ -34,14 +34,16 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     public bool IsActive => active > 0;
 
     /// <summary>
-    /// The first exception with which any work has ended, or null if there is none. No further work may start after it.
+    /// The first exception with which the background work for a workflow's step, wait or child has ended, or null if
+    /// there is none. No further work may start after it.
     /// </summary>
     public Exception? Failure { get; private set; }
 
     public Mailbox Mailbox { get; } = new(job.Held);
 
     /// <summary>
-    /// Takes note of the work that has ended. Only after this may its results, and later ones, be delivered.
+    /// Tells the replay of the steps, enqueues and writes that have ended in the background. Only after this may the
+    /// workflow receive their results, and later ones.
     /// </summary>
     public void Collect(Replay replay)
     {
@@ -61,7 +63,8 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     }
 
     /// <summary>
-    /// Starts the work for all calls that need some now, and sets timers for those that need it later.
+    /// Starts the workflow's steps, waits and children that need work now, and sets timers for those that need it
+    /// later.
     /// </summary>
     public async ValueTask BeginDueAsync(Replay replay)
     {
@@ -95,15 +98,15 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     }
 
     /// <summary>
-    /// Returns the stored entry of a call that is still open. It returns null if there is none, or if a retry has taken
-    /// the entry's failure back.
+    /// Returns the journal entry of a step, a wait or a child that has not ended. It returns null if there is none, or
+    /// if the entry has a failure that a retry of the job has withdrawn.
     /// </summary>
     private StepRecord? OpenEntry(StepCall call) =>
         journal.Entries.Find(call.Key) is { State: JobState.Waiting } entry ? entry : null;
 
     /// <summary>
-    /// Returns the entry from which the work on a call continues. That is the stored one, or a new one if the call is
-    /// new or the job was retried since.
+    /// Returns the journal entry from which the work on a step, a wait or a child continues. That is the stored one, or
+    /// a new one if the workflow makes this call for the first time or the job was retried since.
     /// </summary>
     private StepRecord EntryToContinue(Replay replay, StepCall call, DateTimeOffset now)
     {
@@ -177,8 +180,9 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     }
 
     /// <summary>
-    /// Ends the delays whose time has passed, the earliest first. A delay waits while a signal or a timeout that
-    /// happened before it is not delivered yet, because a late worker must not change the winner of a race.
+    /// Ends the workflow's delays whose time has passed, the earliest first. A delay waits while a signal or a timeout
+    /// that happened before it is not delivered yet, because a late worker must not change the winner of a
+    /// <c>Task.WhenAny</c>.
     /// </summary>
     private void EndSleeps(Replay replay, DateTimeOffset now)
     {
@@ -210,8 +214,9 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         wait.Entry.StartedAt + wait.Call.Delay;
 
     /// <summary>
-    /// Stores the due time of a wait, and sets its timer. Returns false if that time has passed. The due time is
-    /// computed again in each run, so that a new version of the workflow can change it.
+    /// Stores when a workflow's delay or wait for a signal ends, and sets its timer. Returns false if that time has
+    /// passed. The time is computed again each time that the job runs, so that a new version of the workflow can change
+    /// it.
     /// </summary>
     private bool TryWait(Replay replay, StepCall call, StepRecord entry, DateTimeOffset now)
     {
@@ -242,8 +247,8 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         ];
 
     /// <summary>
-    /// Ends one wait with its signal or its timeout. It ends the next only after the workflow has received the last,
-    /// because the workflow may then wait for another kind.
+    /// Ends one of the workflow's waits for a signal, with its signal or its timeout. It ends the next only after the
+    /// workflow has received the last, because the workflow may then wait for another kind of signal.
     /// </summary>
     private void ServeSignalWaits(Replay replay, DateTimeOffset now)
     {

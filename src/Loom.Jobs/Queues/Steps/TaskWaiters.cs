@@ -3,19 +3,26 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-/// <summary>Which code would receive the result of a task. If several would, the greatest value counts.</summary>
+/// <summary>
+/// Which code of a workflow awaits a task, and so would receive its result. If several would, the greatest value
+/// counts.
+/// </summary>
 internal enum Receiver
 {
-    /// <summary>No code would receive the result, as for the loser of <c>Task.WhenAny</c>.</summary>
+    /// <summary>
+    /// No code of the workflow would receive the task's result, as for the loser of <c>Task.WhenAny</c>.
+    /// </summary>
     None,
 
     /// <summary>
-    /// A helper method would receive the result. That method returns no value and is not awaited by the workflow now,
-    /// like a loop that listens for signals.
+    /// Only a helper method would receive the task's result. That method returns no value and is not awaited by the
+    /// workflow now, like a loop that listens for signals.
     /// </summary>
     Background,
 
-    /// <summary>The workflow's method would receive the result, directly or through helper methods.</summary>
+    /// <summary>
+    /// The workflow's own method would receive the task's result, directly or through helper methods.
+    /// </summary>
     Workflow,
 }
 

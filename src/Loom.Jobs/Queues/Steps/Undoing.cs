@@ -25,7 +25,10 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
-    /// <summary>Runs undos until all are done, one has failed for good, or the job must wait.</summary>
+    /// <summary>
+    /// Runs the undos (compensations) of the job's steps until all are done, one has failed for good, or the job must
+    /// wait.
+    /// </summary>
     /// <param name="maySkip">
     /// False if the caller's last skip was meant for a clean-up step, and so not for an undo.
     /// </param>
@@ -86,7 +89,7 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
     }
 
     /// <summary>
-    /// Returns the end that marks the job as dead, because the undo of this entry has failed for good.
+    /// Returns the outcome that marks the job as dead, because the undo of this step or child has failed for good.
     /// </summary>
     public static RunEnd PutAside(StepRecord failed) =>
         RunEnd.PutAside(
@@ -113,8 +116,8 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
     }
 
     /// <summary>
-    /// Takes the next action for the first entry that needs an undo. Returns how the claim ends, or null if the caller
-    /// can continue.
+    /// Takes the next action for the first step or child in <paramref name="due"/> that needs an undo. Returns the
+    /// outcome with which the worker gives up the job, or null if the caller can continue.
     /// </summary>
     private async Task<RunEnd?> UndoFirstAsync(Queue<StepRecord> due)
     {

@@ -5,7 +5,10 @@ using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Jobs;
 
-/// <summary>Takes a workflow as far as it can go under one claim, and decides how that claim ends.</summary>
+/// <summary>
+/// Takes a workflow as far as it can go while one worker holds its job, and then decides whether the job waits, has
+/// ended, or goes back to the queue.
+/// </summary>
 /// <remarks>
 /// <para>A workflow may last for days, but occupies a worker only while it has something to do. So each claim first
 /// replays the workflow from its journal (<see cref="Replay"/>). It then does the work for the calls that have no
@@ -78,17 +81,23 @@ internal sealed class WorkflowRun
         /// </summary>
         Replaying,
 
-        /// <summary>Does the work of the open calls, and delivers their results to the workflow.</summary>
+        /// <summary>
+        /// The worker runs the workflow's unfinished steps, waits and children, and delivers their results to the
+        /// workflow.
+        /// </summary>
         Running,
 
-        /// <summary>Stops the children and waits for them, and then records the cancel.</summary>
+        /// <summary>
+        /// The job was stopped. The worker stops its child jobs and waits for them, and then records the cancel in the
+        /// job's journal.
+        /// </summary>
         Stopping,
 
         /// <summary>Decides what the workflow's return or exception means for the job.</summary>
         Concluding,
 
         /// <summary>
-        /// Takes back the failure or the cancel that has ended the job, after a caller has asked for a retry.
+        /// A caller has asked to retry the job. The worker withdraws the recorded failure or cancel that has ended it.
         /// </summary>
         Retrying,
 
@@ -96,25 +105,29 @@ internal sealed class WorkflowRun
         Ended,
     }
 
-    /// <summary>How the claim ends. It is null while the workflow runs, and if the run was interrupted.</summary>
+    /// <summary>
+    /// The outcome that the worker stores for the job, such as done or suspended. It is null while the workflow runs,
+    /// and if it was interrupted.
+    /// </summary>
     public RunEnd? End { get; private set; }
 
     /// <summary>
-    /// The exception that has interrupted the run, or the failure that the workflow has not caught. It is null if there
-    /// is neither.
+    /// The exception that has interrupted the worker's work on this workflow, or the failure that the workflow has not
+    /// caught. It is null if there is neither.
     /// </summary>
     public Exception? Failure { get; private set; }
 
     private JobRecord Record => held.Record;
 
     /// <summary>
-    /// Whether the job was already stopped when it was claimed, so that this run only cleans up and undoes.
+    /// Whether the job was already cancelled, past its deadline or failed for good when the worker claimed it, so that
+    /// the workflow only cleans up and undoes.
     /// </summary>
     private bool IsStopping => Record.EndsAs is not null;
 
     /// <summary>
-    /// Runs the state machine, and returns when the claim can end. All steps that it has started have ended by then. It
-    /// throws <see cref="Failure"/> if there is one.
+    /// Replays and continues the workflow, and returns when the worker can give up the job. All steps that it has
+    /// started have ended by then. It throws <see cref="Failure"/> if there is one.
     /// </summary>
     public async Task RunAsync()
     {
@@ -348,8 +361,8 @@ internal sealed class WorkflowRun
     }
 
     /// <summary>
-    /// Replays the workflow without the failure or the cancel that a retry takes back, to see whether the job can
-    /// continue.
+    /// Replays the workflow without the recorded failure or cancel that a retry of the job withdraws, to see whether
+    /// the job can continue.
     /// </summary>
     /// <remarks>
     /// That replay must still make all recorded calls. If it does not, the workflow has acted on the failure, for
@@ -385,7 +398,9 @@ internal sealed class WorkflowRun
         return State.Ended;
     }
 
-    /// <summary>Returns the end that suspends the job until its next timer, signal or child.</summary>
+    /// <summary>
+    /// Returns the outcome that suspends the job, and frees its worker, until its next timer, signal or child.
+    /// </summary>
     private RunEnd Suspension()
     {
         DateTimeOffset? due = replay.Open.NextDue;
@@ -453,8 +468,8 @@ internal sealed class WorkflowRun
     }
 
     /// <summary>
-    /// Throws if the replay has a fault, or the workflow has thrown something unexpected. Only a failure and the cancel
-    /// say something about the job. Any other exception is a bug, and parks the job.
+    /// Throws if the replay cannot continue, or the workflow has thrown something unexpected. Only a failure and the
+    /// cancel say something about the job. Any other exception is a bug, and parks the job until a fix is deployed.
     /// </summary>
     private void ThrowIfFaulty()
     {
@@ -473,8 +488,8 @@ internal sealed class WorkflowRun
     }
 
     /// <summary>
-    /// Waits for the work that has started. If the job is going to be undone, it first cancels the running steps. If
-    /// the job was stopped, it also stops its children at once.
+    /// Waits for the workflow's running steps and writes to end. If the job is going to be undone, it first cancels
+    /// those steps. If the job was stopped, it also stops its children at once.
     /// </summary>
     private async Task DrainAsync()
     {

@@ -31,8 +31,8 @@ internal sealed class Claimer(WorkerParts worker)
     private readonly byte[] ownKey = worker.Keys.WorkerKey(worker.Id);
 
     /// <summary>
-    /// Tries to claim the proposed jobs, and returns those that this worker has won. It returns all others to the view,
-    /// also if it throws.
+    /// Tries to claim the chosen jobs in the store, and returns those that this worker has won. It hands all others
+    /// back to the worker's <see cref="QueueView"/>, also if it throws.
     /// </summary>
     public async ValueTask<List<HeldJob>> TryAsync(TakenJobs taken, CancellationToken token)
     {
@@ -120,8 +120,8 @@ internal sealed class Claimer(WorkerParts worker)
     }
 
     /// <summary>
-    /// Extends the claim of a child, so that it stops the child instead if an ancestor is stopped. So a child never
-    /// starts after that stop, even if the stop has not reached it yet (rule J13).
+    /// Extends the transaction that claims a child job, so that it stops the child instead if an ancestor is stopped.
+    /// So a child never starts after that stop, even if the stop has not reached it yet (rule J13).
     /// </summary>
     private Transaction UnlessStopped(Transaction claim, StoredJob child, DateTimeOffset now)
     {
@@ -139,7 +139,8 @@ internal sealed class Claimer(WorkerParts worker)
     }
 
     /// <summary>
-    /// Builds the transaction with all claims. Each claim is nested, and so succeeds or fails by itself.
+    /// Builds the one transaction in which a worker claims all the chosen jobs. Each job has a nested transaction, and
+    /// so is won or lost by itself.
     /// </summary>
     /// <remarks>
     /// The whole transaction fails if a key of <see cref="JobKeys.Control"/> is newer than the view. A pause, a new

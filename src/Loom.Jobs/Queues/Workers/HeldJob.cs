@@ -41,8 +41,8 @@ internal sealed class HeldJob : IAsyncDisposable
     private Phase phase;
 
     /// <summary>
-    /// Whether the claim is known to have ended. If only <see cref="IsLost"/> is true, the worker has lost its lease,
-    /// but the store may still accept a write under the claim.
+    /// Whether the worker's claim on the job is known to have ended. If only <see cref="IsLost"/> is true, the worker
+    /// has lost its lease, but the store may still accept a write under the claim.
     /// </summary>
     private bool isGone;
 
@@ -50,7 +50,7 @@ internal sealed class HeldJob : IAsyncDisposable
     private long changedAt;
     private long endedAt;
 
-    /// <summary>Starts to track a claim that the store has just granted.</summary>
+    /// <summary>Starts to track a job that this worker has just claimed in the store.</summary>
     /// <param name="worker">The worker that holds the claim.</param>
     /// <param name="self">The worker's lease at the time of the claim.</param>
     /// <param name="job">The job as the claim has written it.</param>
@@ -83,20 +83,25 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public JobKeys Keys => Worker.Keys;
 
-    /// <summary>The job's record as the claim has written it. <see cref="Newest"/> has later changes too.</summary>
+    /// <summary>
+    /// The job's record as the worker wrote it when it claimed the job. <see cref="Newest"/> has later changes too.
+    /// </summary>
     public JobRecord Record { get; }
 
     /// <summary>The job's record before the claim, which says what the job has waited for.</summary>
     public JobRecord Waited { get; }
 
     /// <summary>
-    /// How this worker has ended the claim, as the value of the metrics' tag <c>outcome</c>. It is null until then.
+    /// How this worker's run of the job has ended, such as <c>done</c> or <c>failed</c>, as the value of the metrics'
+    /// tag <c>outcome</c>. It is null until then.
     /// </summary>
     public string? Outcome { get; private set; }
 
     public FencingToken Fence => field ??= new(epoch, new Revision(stored.CreateRevision), stored.Key);
 
-    /// <summary>A condition that holds only while this claim has not ended.</summary>
+    /// <summary>
+    /// A condition for a transaction, which holds only while this worker's claim on the job has not ended.
+    /// </summary>
     public Compare Stands => field ??= Conditions.CreateRevision(stored.Key) == stored.CreateRevision;
 
     public FencedStore Fenced => field ??= new(Store, Fence, lease.History, () => NoteLost(isGone: true));
@@ -121,8 +126,8 @@ internal sealed class HeldJob : IAsyncDisposable
     public long ChangedAt => Volatile.Read(ref changedAt);
 
     /// <summary>
-    /// Called when the job or its journal has changed, and must not block. Only a workflow sets it. While it is null, a
-    /// stop of the job cancels <see cref="Token"/> at once.
+    /// A callback for when the job or its recorded steps have changed in the store. It must not block. Only a workflow
+    /// sets it. While it is null, a stop of the job cancels <see cref="Token"/> at once.
     /// </summary>
     public Action? Changed { get; set; }
 
@@ -139,8 +144,8 @@ internal sealed class HeldJob : IAsyncDisposable
     public bool WroteProgress { get; set; }
 
     /// <summary>
-    /// Whether this claim has finished a call of the workflow or saved a new progress. An attempt that fails after that
-    /// counts as the first.
+    /// Whether the job has finished a step, a wait or a child, or saved a new progress, since this worker claimed it.
+    /// An attempt that fails after that counts as the first.
     /// </summary>
     public bool HasProgressed { get; set; }
 
@@ -150,13 +155,17 @@ internal sealed class HeldJob : IAsyncDisposable
     public long SignalsSent => Newest.Signals;
 
     /// <summary>
-    /// The <see cref="JobRecord.StopKeys"/> for a child that is called now. It is null if this job is already stopped,
-    /// because a child that cleans up must be able to run.
+    /// The keys that a child of this job gets as its <see cref="JobRecord.StopKeys"/>, so that it does not start while
+    /// this job or an ancestor is being stopped. It is null if this job is already stopped, because a child that cleans
+    /// up must be able to run.
     /// </summary>
     public string? StopKeysOfChildren =>
         Record.EndsAs is null ? $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n') : null;
 
-    /// <summary>A reader that sees at least the claim, and each change that this worker has learned of.</summary>
+    /// <summary>
+    /// A reader of the job's queue that is fresh enough to see this worker's claim on the job, and each change of the
+    /// job that this worker has learned of.
+    /// </summary>
     public JobReads Reads => new(JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(ChangedAt))), Keys);
 
     /// <summary>
@@ -169,8 +178,9 @@ internal sealed class HeldJob : IAsyncDisposable
     public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(HashOf(part), 0, 16);
 
     /// <summary>
-    /// Takes note of the job as it is at a revision, and reacts if it was stopped or the claim is gone. Older news is
-    /// ignored. <paramref name="job"/> may be null if the job is neither ready nor running.
+    /// Updates this worker's copy of the job it holds to the state at a revision. If the job was stopped or the claim
+    /// on it is gone, it cancels the handler's token. An older revision is ignored. <paramref name="job"/> may be null
+    /// if the job is neither ready nor running.
     /// </summary>
     public void See(StoredJob? job, long revision)
     {
@@ -223,8 +233,8 @@ internal sealed class HeldJob : IAsyncDisposable
     public void Drop() => NoteLost(isGone: true);
 
     /// <summary>
-    /// Reads the job and <paramref name="more"/> linearizably, and takes note of what has changed. Call it after a
-    /// write was refused or its response was lost.
+    /// Reads the held job and runs the reads in <paramref name="more"/>, linearizably, and updates this worker's copy
+    /// of the job. Call it after a write was refused or its response was lost.
     /// </summary>
     public async ValueTask<(StoredJob? Job, OperationResult[] More)> ReadAsync(
         Operation[] more,
@@ -253,7 +263,7 @@ internal sealed class HeldJob : IAsyncDisposable
             )
             .ConfigureAwait(false);
 
-    /// <summary>Throws if the claim is known to have ended. It does not ask the store.</summary>
+    /// <summary>Throws if this worker's claim on the job is known to have ended. It does not ask the store.</summary>
     /// <exception cref="FenceLostException">The claim has ended.</exception>
     public void RequireStanding()
     {
@@ -334,7 +344,10 @@ internal sealed class HeldJob : IAsyncDisposable
     public TimeSpan? PauseBeforeRetry(LoomException error) =>
         error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null;
 
-    /// <summary>Ends the claim in the given way, together with the caller's own transaction.</summary>
+    /// <summary>
+    /// Ends this worker's claim on the job, and stores the outcome <paramref name="end"/> in one transaction with the
+    /// caller's own writes.
+    /// </summary>
     /// <returns>
     /// The result of the write. If something that the caller has read has changed, it has not succeeded, and the worker
     /// still holds the job.
@@ -386,8 +399,8 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the job to its queue, unless the claim has ended. If that write fails, <see cref="JobLook"/> returns the
-    /// job later (rule J3).
+    /// Returns the job to its queue, unless this worker's claim on it has already ended. If that write fails,
+    /// <see cref="JobLook"/> returns the job later (rule J3).
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -409,8 +422,8 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>
-    /// Writes the end of the claim, and starts over with the newest record each time that another process has changed
-    /// the job.
+    /// Writes the outcome of the job's run, which ends this worker's claim. It starts over with the newest record each
+    /// time that another process has changed the job.
     /// </summary>
     private async ValueTask<(TransactionResult, JobRecord)> WriteAsync(
         RunEnd end,
@@ -470,8 +483,8 @@ internal sealed class HeldJob : IAsyncDisposable
         );
 
     /// <summary>
-    /// Returns the record that ends the claim, computed from the newest known record. If the job was stopped during the
-    /// claim, a completion throws, and any other end returns the job to the queue.
+    /// Returns the job's record with the outcome <paramref name="end"/> applied to the newest known record. If the job
+    /// was stopped while this worker held it, a completion throws, and any other outcome returns the job to the queue.
     /// </summary>
     private JobRecord Next(StoredJob known, RunEnd end, DateTimeOffset now)
     {
@@ -502,8 +515,8 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads the job after a guard may have failed, to find out whether an earlier try of this worker has ended the
-    /// claim. The job's record names the claim that has ended it.
+    /// Reads the job after the write that ends this worker's claim may have been refused, to find out whether an
+    /// earlier try of that write was applied. The job's record names the claim that has ended it.
     /// </summary>
     /// <returns>
     /// A successful result if an earlier try was applied, or null if the claim still exists and the caller must try
@@ -555,8 +568,8 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels the handler's token if the claim is lost, except while this worker is ending the claim. Its own write
-    /// makes the claim disappear, and that must not cancel the call which waits for that write.
+    /// Cancels the handler's token if the worker has lost its claim on the job, except while it is ending that claim
+    /// itself. Its own write makes the claim disappear, and that must not cancel the call which waits for that write.
     /// </summary>
     private void CancelIfLost()
     {

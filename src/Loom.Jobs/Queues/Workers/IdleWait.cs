@@ -41,8 +41,8 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
     }
 
     /// <summary>
-    /// Waits until the tracker has changed since <paramref name="seen"/>, or until the date <paramref name="until"/> if
-    /// there is one. It may return earlier.
+    /// Waits until the worker's loop is told of a change that is newer than <paramref name="seen"/>, or until the date
+    /// <paramref name="until"/> if there is one. It may return earlier.
     /// </summary>
     public async Task UntilAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
     {

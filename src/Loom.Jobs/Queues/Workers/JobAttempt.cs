@@ -25,7 +25,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
     private ILogger Log => held.Worker.Log;
 
-    /// <summary>Runs the handler, ends the claim, and disposes of it.</summary>
+    /// <summary>Runs a job's handler, stores the outcome, and gives up the worker's claim on the job.</summary>
     /// <param name="handler">The application's code for the job.</param>
     /// <param name="returned">Called when the handler has returned or thrown, before the claim ends.</param>
     public async Task RunAsync(Func<JobContext, CancellationToken, Task> handler, Action returned)
@@ -119,7 +119,8 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
     }
 
     /// <summary>
-    /// Ends the claim after the handler has ended. If that write can never succeed, it ends the claim in another way.
+    /// Stores the outcome of the job after its handler has returned or thrown <paramref name="exception"/>, which ends
+    /// the worker's claim. If that write can never succeed, it parks the job or marks it as dead instead.
     /// </summary>
     private async Task SettleAsync(Exception? exception)
     {
@@ -166,8 +167,8 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
     }
 
     /// <summary>
-    /// Returns whether the workflow's own writes at its completion have failed for a reason that the next run would
-    /// meet again.
+    /// Returns whether the writes that a workflow has added with <c>CommitWithCompletion</c> have failed for a reason
+    /// that would recur if the job ran again.
     /// </summary>
     private static bool IsOwnFault(Exception thrown) =>
         thrown is LoomException refusal
@@ -180,7 +181,9 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             ? Task.CompletedTask
             : job.CommitAsync(end.Commit, (own, ct) => held.EndAsync(end, own, ct), CancellationToken.None);
 
-    /// <summary>Decides how the claim ends, given the handler's exception or null.</summary>
+    /// <summary>
+    /// Decides which outcome the worker stores for the job, given the exception that its handler has thrown, or null.
+    /// </summary>
     /// <returns>
     /// The end to write. It is null if the claim has already ended, or if the job just goes back to the queue when the
     /// claim is disposed of.
@@ -250,7 +253,8 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
     }
 
     /// <summary>
-    /// Returns the end of a job whose result cannot be stored. A workflow is parked, and any other job is dead.
+    /// Returns the outcome for a job whose result cannot be stored. A workflow is parked until a fix is deployed, and
+    /// any other job is dead.
     /// </summary>
     private RunEnd NotStored(Exception refusal)
     {
@@ -260,7 +264,10 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             : Park(new WorkflowFaultException(error));
     }
 
-    /// <summary>Returns the end that parks the job, and makes sure that this worker does not claim it again.</summary>
+    /// <summary>
+    /// Returns the outcome that parks a job which this worker cannot run, so that it waits in the queue for another
+    /// worker or version. It also makes sure that this worker does not claim the job again.
+    /// </summary>
     private RunEnd Park(Exception exception)
     {
         Log.JobParked(held.Id, held.Keys.Queue, exception.Message);

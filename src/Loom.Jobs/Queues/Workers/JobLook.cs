@@ -32,8 +32,9 @@ internal sealed class JobLook(WorkerParts worker)
     private readonly JobReads local = new(JobReads.RunnerOf(worker.Store, ReadConsistency.Local), worker.Keys);
 
     /// <summary>
-    /// Checks one job, and writes what must follow. If the job has changed meanwhile, it reads the job again. That read
-    /// sees the change, because a write returns only when this replica has applied everything before it.
+    /// Checks one job, and writes the change that is due, such as waking it, stopping it at its deadline or taking it
+    /// from a dead worker. If the job has changed meanwhile, it reads the job again. That read sees the change, because
+    /// a write returns only when this replica has applied everything before it.
     /// </summary>
     /// <param name="id">The job's id.</param>
     /// <param name="timers">
@@ -107,8 +108,8 @@ internal sealed class JobLook(WorkerParts worker)
     }
 
     /// <summary>
-    /// Reads a job once, and writes what must follow. Returns false if that write has failed, so that the caller must
-    /// try again.
+    /// Reads a job once, and writes the change that its due timers, a request to wake it or the death of its worker
+    /// call for. Returns false if that write has failed, so that the caller must try again.
     /// </summary>
     /// <remarks>
     /// <paramref name="causes"/> has the range of the job's wake keys first, and then its timers. They are read at the
@@ -173,8 +174,8 @@ internal sealed class JobLook(WorkerParts worker)
     }
 
     /// <summary>
-    /// Returns whether a running job has no handler: its worker's key is gone, or it names this worker, which does not
-    /// hold it (rule J3).
+    /// Returns whether a job counts as running although no handler runs it: its worker's key is gone, or it names this
+    /// worker, which does not hold it (rule J3).
     /// </summary>
     private async Task<bool> IsAbandonedAsync(StoredJob job, CancellationToken stop) =>
         job.Record.WorkerId == worker.Id

@@ -78,7 +78,10 @@ internal sealed class JobMetrics(Meter meter)
         }
     }
 
-    /// <summary>Records the duration and the outcome of an attempt. Call it before the claim is disposed of.</summary>
+    /// <summary>
+    /// Records the duration and the outcome of a job's attempt in the metrics. Call it before <paramref name="held"/>
+    /// is disposed of.
+    /// </summary>
     public void Ended(HeldJob held, TimeSpan ran)
     {
         string outcome = held.Outcome ?? (held.IsLost || held.IsStopped ? "lost" : "given_back");

@@ -83,8 +83,8 @@ internal sealed class JobRunner(
     }
 
     /// <summary>
-    /// Runs one attempt, and keeps <see cref="WorkerLoad"/> up to date. A job that runs alone lets others start as soon
-    /// as it has made progress or its handler has returned.
+    /// Runs one attempt of a job, and keeps the worker's count of running jobs (<see cref="WorkerLoad"/>) up to date. A
+    /// job that must run alone lets others start as soon as it has made progress or its handler has returned.
     /// </summary>
     private async Task RunInLoadAsync(HeldJob job, CancellationTokenSource ending, WorkerStop stages)
     {
@@ -120,8 +120,8 @@ internal sealed class JobRunner(
     }
 
     /// <summary>
-    /// Awaits a loop or an attempt. The first exception stops the runner, which rethrows it when all handlers have
-    /// ended.
+    /// Awaits one of the worker's loops or the attempt of a job. The first exception cancels <paramref name="ending"/>,
+    /// which stops the worker, and is rethrown when all handlers have ended.
     /// </summary>
     private async Task GuardAsync(Task work, CancellationTokenSource ending)
     {

@@ -86,7 +86,8 @@ internal sealed class JobWorker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates the counter of running jobs for the runner that uses this worker, and lets a test's clock see it.
+    /// Creates the counter of the jobs that this worker is running, for its <see cref="JobRunner"/>, and lets a test's
+    /// clock see it.
     /// </summary>
     public WorkerLoad OpenLoad() => probe.Load = new WorkerLoad(Parts.View.JobsChanged, Parts.Options.MaxConcurrency);
 
@@ -135,8 +136,8 @@ internal sealed class JobWorker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the view proposes jobs that this worker has room for, and takes them. Only one caller at a time
-    /// waits for the view, so that a change wakes one caller and not all.
+    /// Waits until the queue has due jobs that this worker has room for, and chooses those to claim. Only one caller at
+    /// a time waits for changes of the queue, so that a change wakes one caller and not all.
     /// </summary>
     private async ValueTask<TakenJobs> NextAsync(WorkerLoad? load, CancellationToken token)
     {
@@ -178,8 +179,9 @@ internal sealed class JobWorker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Tries to claim the proposed jobs, and adapts the next claim to the result. After an error that a later or a
-    /// smaller claim may avoid, it returns no jobs.
+    /// Tries to claim the chosen jobs in the store, and returns those that this worker has won. The result decides how
+    /// many jobs it tries next, and from how many it chooses. After an error that a later or a smaller claim may avoid,
+    /// it returns no jobs.
     /// </summary>
     private async ValueTask<List<HeldJob>> TryClaimAsync(TakenJobs taken, CancellationToken token)
     {

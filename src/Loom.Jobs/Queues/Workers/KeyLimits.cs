@@ -59,8 +59,8 @@ internal sealed class KeyLimits
     }
 
     /// <summary>
-    /// Notes whether the first job of an order key is in <see cref="JobKeys.Parked"/>. Workers do not see that job, but
-    /// it still holds up the others.
+    /// Notes whether the first job of an order key waits for a time, a signal or a child, and so is in
+    /// <see cref="JobKeys.Parked"/>. Workers do not see that job, but it still holds up the others with that key.
     /// </summary>
     public void SetParked(string order, bool isParked)
     {
@@ -115,7 +115,10 @@ internal sealed class KeyLimits
         return slot;
     }
 
-    /// <summary>Frees the slot of a job, or ends its wait for one.</summary>
+    /// <summary>
+    /// Frees a job's place among those that may run at once with its concurrency key, or ends its wait for such a
+    /// place.
+    /// </summary>
     public void Leave(StoredJob job)
     {
         if (job.Record.ConcurrencyKey is { } key && limits.TryGetValue(key, out Slots? slots))
@@ -167,7 +170,10 @@ internal sealed class KeyLimits
 
     private sealed class Slots
     {
-        /// <summary>The slot of each job that is running or that this worker is claiming, by the job's id.</summary>
+        /// <summary>
+        /// The place that each job takes in the limit of this concurrency key, by the job's id. It has the jobs that
+        /// are running, and those that this worker is claiming.
+        /// </summary>
         public Dictionary<string, int> Used { get; } = [];
 
         public SortedSet<StoredJob> Waiting { get; } = new(OpenJobs.ByTurn);

@@ -68,7 +68,8 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
     }
 
     /// <summary>
-    /// Returns the jobs to claim next. They stop being candidates until they change or are offered again.
+    /// Chooses the ready jobs that the worker should claim next. They are not chosen again until they change or are
+    /// passed to <c>Offer</c>.
     /// </summary>
     /// <param name="now">The cluster's date.</param>
     /// <param name="maxCount">How many jobs to return at most. It must be at least 1.</param>
@@ -200,5 +201,8 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
     }
 }
 
-/// <summary>A job that a worker is about to claim, with a free slot of its concurrency key.</summary>
+/// <summary>
+/// A job that a worker is about to claim. <c>Slot</c> is the free place that it will take among the jobs that may run
+/// at once with its concurrency key.
+/// </summary>
 internal readonly record struct TakenJob(StoredJob Job, int Slot);

@@ -12,7 +12,7 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
 
     public long Revision { get; set; }
 
-    /// <summary>How many keys the mirror has.</summary>
+    /// <summary>How many of the queue's keys this copy in a worker's memory has.</summary>
     public int Count { get; set; }
 
     public OpenJobs Jobs { get; } = new(isForWorker);
@@ -24,12 +24,14 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
     /// <summary>The ids of the workers that are alive, because their keys exist.</summary>
     public HashSet<long> Workers { get; } = [];
 
-    /// <summary>The ids of the jobs that have a key in <see cref="JobKeys.Wake"/>.</summary>
+    /// <summary>
+    /// The ids of the jobs that workers must check now, because they have a key in <see cref="JobKeys.Wake"/>.
+    /// </summary>
     public HashSet<string> Woken { get; } = [];
 
     /// <summary>
-    /// Applies the put or the delete of one key. Returns the id of the job that the key is about, or null if it is
-    /// about no job.
+    /// Applies the put or the delete of one key to this copy of the queue. Returns the id of the job that the key is
+    /// about, or null if it is about no job.
     /// </summary>
     public string? Set(KeyValue pair, bool exists)
     {

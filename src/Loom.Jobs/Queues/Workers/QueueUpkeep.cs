@@ -38,12 +38,15 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
     public IdleWait Wait { get; } = new(worker.View.UpkeepChanged, worker.Store.Time);
 
     /// <summary>
-    /// Whether the loop makes no progress, because its last round has failed with an error of the store, or because it
-    /// has ended.
+    /// Whether the worker fires no timers and schedules now, because its last try has failed with an error of the
+    /// store, or because this loop has ended.
     /// </summary>
     public bool IsStalled => isStalled;
 
-    /// <summary>Runs the loop until it is stopped or the watch has failed. It throws no error of the store.</summary>
+    /// <summary>
+    /// Fires the queue's schedules and timers, and checks the jobs that need it, until it is stopped or the watch on
+    /// the queue has failed. It throws no error of the store.
+    /// </summary>
     public async Task RunAsync(CancellationToken stop)
     {
         try
@@ -76,8 +79,8 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
     }
 
     /// <summary>
-    /// Does one round of the work that is due. Returns when the next round is due, or null if only a change of the view
-    /// brings new work.
+    /// Fires the schedules and timers that are due, and checks the jobs that need it. Returns when to do that again, or
+    /// null if only a change of the queue brings new work.
     /// </summary>
     private async Task<DateTimeOffset?> FireDueAsync(CancellationToken stop)
     {
@@ -128,8 +131,8 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
     }
 
     /// <summary>
-    /// Reads the next page of due timers, and returns their keys by the ids of their jobs. It tells the view of the
-    /// first timer that is not due yet.
+    /// Reads the next page of the queue's due timers, and returns their keys by the ids of their jobs. It tells the
+    /// worker's <c>QueueView</c> of the first timer that is not due yet.
     /// </summary>
     private async Task<ILookup<string, ReadOnlyMemory<byte>>> DueTimersAsync(DateTimeOffset now, CancellationToken stop)
     {

@@ -46,8 +46,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     public bool IsLimited => Volatile.Read(ref mirror).Control.IsLimited;
 
     /// <summary>
-    /// The revision of the mirror and its number of keys. A test's clock compares them with the store, to see whether
-    /// the worker has caught up.
+    /// The revision and the number of keys of the worker's copy of the queue in memory. A test's clock compares them
+    /// with the store, to see whether the worker has caught up.
     /// </summary>
     public (long Revision, int Keys) Summary => Locked(() => (mirror.Revision, mirror.Count));
 
@@ -77,9 +77,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         );
 
     /// <summary>
-    /// Proposes jobs for a claim as <see cref="OpenJobs.Take"/> does, but within the queue's pause and limits, and
-    /// marks them as busy. For each job, the caller must later call <see cref="Return"/> if its claim fails, or else
-    /// <see cref="Leave"/>.
+    /// Chooses jobs for this worker to claim, as <see cref="OpenJobs.Take"/> does, but within the queue's pause and
+    /// limits. It does not choose them again until the caller calls <see cref="Return"/> for a job that it has failed
+    /// to claim, or else <see cref="Leave"/>.
     /// </summary>
     public TakenJobs Take(DateTimeOffset now, int maxCount, int skip, bool isIdle, out DateTimeOffset? next)
     {
@@ -98,7 +98,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Registers a claim that has succeeded, so that it is told of each change of its job from now on.
+    /// Registers a job that this worker has claimed, so that <paramref name="job"/> is told of each change of it in the
+    /// store from now on.
     /// </summary>
     public void Hold(HeldJob job)
     {
@@ -110,14 +111,15 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Notes that this worker has parked a job, and must not claim it again unless the job is cancelled or retried.
+    /// Notes that this worker's code cannot run a job, so that the worker does not claim it again unless the job is
+    /// cancelled or retried.
     /// </summary>
     public void NoteUnreadable(string id, JobRecord job) =>
         Locked(() => unreadable[id] = (job.Nonce, job.EndsAs, job.Round));
 
     /// <summary>
-    /// Does the same as <see cref="NoteUnreadable"/> for a job whose claim has failed. That job is already a candidate
-    /// again, so this also withdraws it.
+    /// Keeps this worker from trying again to claim a job that the store has denied it, as <see cref="NoteUnreadable"/>
+    /// does. That job is already a candidate again, so this also withdraws it.
     /// </summary>
     public void Refuse(StoredJob job)
     {
@@ -128,7 +130,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>Takes back a proposed job whose claim has failed.</summary>
+    /// <summary>
+    /// Takes back a job that <see cref="Take"/> has chosen, after the worker has failed to claim it in the store.
+    /// </summary>
     /// <param name="job">The job as <see cref="Take"/> has returned it.</param>
     /// <param name="mayBeUnchanged">
     /// True to propose the job again at once. False if the claim has failed because the job has changed, so that the
@@ -149,7 +153,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Notes that the handler of a job has returned. The job stays busy until the mirror shows the end of its claim.
+    /// Notes that the handler of a job has returned. The worker does not claim the job again until its copy of the
+    /// queue shows that the last claim has ended.
     /// </summary>
     /// <param name="id">The job's id.</param>
     /// <param name="revision">
@@ -184,8 +189,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         });
 
     /// <summary>
-    /// Returns <see cref="FirstTimer"/> and clears it if it is due, and otherwise returns null. The caller must then
-    /// read the timers from that time on, and pass the first one that is not due to <see cref="NoteTimer"/>.
+    /// Returns the time of the queue's earliest timer (<see cref="FirstTimer"/>) and clears it if it is due, and
+    /// otherwise returns null. The caller must then read the timers from that time on, and pass the first one that is
+    /// not due to <see cref="NoteTimer"/>.
     /// </summary>
     public DateTimeOffset? TakeFirstTimer(DateTimeOffset now)
     {
@@ -217,8 +223,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Makes <see cref="QueueUpkeep"/> read all due timers again, and check every job that needs it. Call it after a
-    /// check has failed, because the view has already handed that work out.
+    /// Makes the worker's background loop (<see cref="QueueUpkeep"/>) read all due timers again, and check every job
+    /// that needs it. Call it after the check of a job has failed, because this object has already handed that work
+    /// out.
     /// </summary>
     public void LookAgain()
     {
@@ -230,7 +237,10 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>Replaces the mirror with the keys of a fresh read, when the watch starts or starts again.</summary>
+    /// <summary>
+    /// Replaces the worker's copy of the queue in memory with the keys of a fresh read, when the watch on the queue
+    /// starts or starts again.
+    /// </summary>
     public void Load(IEnumerable<KeyValue> pairs, long revision, StoreHistory history)
     {
         lock (gate)
@@ -250,8 +260,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Applies a batch of changes from the watch, and wakes the loops that may have work. It wakes them under the lock,
-    /// so that a caller which sees the new revision never finds them asleep.
+    /// Applies a batch of changes to the worker's copy of the queue, and wakes the worker's loops that may have work.
+    /// It wakes them under the lock, so that a caller which sees the new revision never finds them asleep.
     /// </summary>
     public void Apply(WatchBatch batch)
     {
@@ -273,7 +283,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Applies the change of one key. Returns whether a timer or a schedule may now be due earlier than before.
+    /// Applies the put or the delete of one key to the worker's copy of the queue. Returns whether a timer or a
+    /// schedule may now be due earlier than before.
     /// </summary>
     private bool Apply(KeyValue pair, bool exists)
     {
@@ -308,8 +319,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Passes the current state of a job to its claim, if this worker has one. It also forgets that a job was
-    /// unreadable once the job has left the mirror.
+    /// Passes the current state of a job to its <see cref="HeldJob"/>, if this worker is running it. Once the job is
+    /// neither ready nor running, it also forgets that this worker could not run it.
     /// </summary>
     private void Tell(string id)
     {
@@ -322,9 +333,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     /// <summary>
-    /// Queues a job for <see cref="JobLook"/> if its record is unreadable, if it runs without a handler, or if it was
-    /// woken. The wake key of a running job waits until the job has left its worker, because that worker reads the
-    /// journal itself meanwhile.
+    /// Queues a job for a check by <see cref="JobLook"/> if its record is unreadable, if it counts as running but has
+    /// no handler, or if a key asks to wake it. For a running job, that key waits until the job has left its worker,
+    /// because that worker reads the job's journal itself meanwhile.
     /// </summary>
     private void Check(string id)
     {
@@ -382,7 +393,10 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 }
 
-/// <summary>The jobs that the view proposes for one transaction of claims.</summary>
+/// <summary>
+/// The jobs that a worker has chosen to claim in one transaction, with the state of the queue on which that choice is
+/// based.
+/// </summary>
 /// <param name="Jobs">The jobs, in the order in which they should start.</param>
 /// <param name="Revision">The revision of the view when it counted the running jobs.</param>
 /// <param name="History">

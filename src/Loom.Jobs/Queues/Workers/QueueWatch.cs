@@ -13,11 +13,14 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
     private volatile ExceptionDispatchInfo? failure;
 
     /// <summary>
-    /// Whether the view is not being updated, because the queue cannot be read at the moment or the watch has ended.
+    /// Whether the worker's copy of the queue is not being updated, because the queue cannot be read at the moment or
+    /// the watch has ended.
     /// </summary>
     public bool IsStalled => isStalled || HasFailed;
 
-    /// <summary>Whether the watch has ended for good, so that the view will never be updated again.</summary>
+    /// <summary>
+    /// Whether the watch has ended for good, so that the worker's copy of the queue will never be updated again.
+    /// </summary>
     public bool HasFailed => failure is not null;
 
     /// <summary>

@@ -1,8 +1,9 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// One way to end a claim, such as a completion, a failure or a suspension. It is a function of the job's record, so
-/// that <see cref="HeldJob"/> can apply it again if another process has changed the job.
+/// One way in which a worker gives up its claim on a job, such as a completion, a failure or a suspension. It is a
+/// function of the job's record, so that <see cref="HeldJob"/> can apply it again if another process has changed the
+/// job.
 /// </summary>
 /// <param name="Outcome">The name of this end, which the metrics show as the tag <c>outcome</c>.</param>
 /// <param name="Change">
@@ -14,10 +15,12 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public const string Waits = "waiting";
     public const string Continues = "continued";
 
-    /// <summary>The end that returns the job to its queue without using an attempt.</summary>
+    /// <summary>The outcome of a job's run that returns the job to its queue without using an attempt.</summary>
     public static RunEnd GivenBack { get; } = new("given_back", (job, _) => job.GivenBack());
 
-    /// <summary>The end that starts the job again from the top, with an empty journal and all its attempts.</summary>
+    /// <summary>
+    /// The outcome of a job's run that starts the job again from the top, with no recorded steps and all its attempts.
+    /// </summary>
     public static RunEnd Restarted { get; } =
         new("restarted", (job, now) =>
             job.Restarted() with
@@ -30,30 +33,37 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
         );
 
     /// <summary>
-    /// The revision of the journal from which the workflow has decided to wait. If the job's record is newer, something
-    /// has happened since, and the job is due again at once.
+    /// The revision of the workflow's recorded steps on which it has based its decision to wait. If the job's record is
+    /// newer, something has happened since, and the job is due again at once.
     /// </summary>
     public long Seen { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// Whether this end says that the handler has finished its work. Such an end is refused if the job was stopped
-    /// during the claim.
+    /// Whether this outcome of a job's run says that the handler has finished its work. Such an outcome is refused if
+    /// the job was stopped while it ran.
     /// </summary>
     public bool IsCompletion => Outcome is Done or Continues;
 
     /// <summary>
-    /// How many signals the workflow has seen, or null if that does not matter. If more were sent, this end is not
-    /// written, and the workflow runs again.
+    /// How many signals the workflow has seen, or null if that does not matter. If more were sent to the job, this
+    /// outcome of its run is not written, and the workflow runs again.
     /// </summary>
     public long? SignalsSeen { get; init; }
 
-    /// <summary>The workflow's own writes, which go into the same transaction.</summary>
+    /// <summary>
+    /// Adds the workflow's own writes to the transaction that stores this outcome of the job's run. It is null if there
+    /// are none.
+    /// </summary>
     public Func<LoomTransaction, Task>? Commit { get; init; }
 
-    /// <summary>Returns further writes for the same transaction, given the job's new record.</summary>
+    /// <summary>
+    /// Gets the job's new record, and returns further writes for the transaction that stores this outcome of its run.
+    /// </summary>
     public Func<JobRecord, Operation[]>? Writes { get; init; }
 
-    /// <summary>Returns this end with a further change of the record, which is applied after its own.</summary>
+    /// <summary>
+    /// Returns this outcome of a job's run with a further change of the job's record, which is applied after its own.
+    /// </summary>
     public RunEnd Then(Func<JobRecord, DateTimeOffset, JobRecord> more) =>
         this with
         {
@@ -61,7 +71,8 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
         };
 
     /// <summary>
-    /// Returns the end for <c>ContinueAsNewAsync</c>, which starts the job again from the top with another payload.
+    /// Returns the outcome of a job's run for <c>ContinueAsNewAsync</c>, which starts the job again from the top with
+    /// another payload.
     /// </summary>
     public static RunEnd Continued(JobKeys keys, ReadOnlyMemory<byte> payload) =>
         new(Continues, (job, now) =>
@@ -74,15 +85,16 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
         };
 
     /// <summary>
-    /// Returns the end of a stopped job that has nothing more to undo. The job becomes dead or cancelled, as its
+    /// Returns the outcome for a stopped job that has nothing more to undo. The job becomes dead or cancelled, as its
     /// <see cref="JobRecord.EndsAs"/> says.
     /// </summary>
     public static RunEnd Undone(bool isUndone) =>
         new("undone", (job, now) => job.Ended(job.EndsAs!.Value, now) with { HasUndo = false, IsUndone = isUndone });
 
     /// <summary>
-    /// Returns the end that marks the job as done. A job with a journal keeps that for its timeline, so it gets an
-    /// expiry time, at which a worker deletes both. A shared lease deletes the record of any other job.
+    /// Returns the outcome of a job's run that marks the job as done, and keeps it for the time
+    /// <paramref name="kept"/>. A job with a journal of steps keeps that for its timeline, so it gets an expiry time,
+    /// at which a worker deletes both. A shared lease deletes the record of any other job.
     /// </summary>
     public static RunEnd Completed(ReadOnlyMemory<byte> result, bool hasUndo, TimeSpan kept) => new(Done, (job, now) =>
         {
@@ -101,7 +113,10 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
             };
         });
 
-    /// <summary>Returns the end of an attempt that has failed.</summary>
+    /// <summary>
+    /// Returns the outcome of a job's run that records a failed attempt, after which the job is retried or has failed
+    /// for good.
+    /// </summary>
     /// <param name="error">Why the attempt has failed.</param>
     /// <param name="retryAt">When the next attempt may start, or null if the job has failed for good.</param>
     public static RunEnd Failed(string error, DateTimeOffset? retryAt) =>
@@ -111,21 +126,22 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
         new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Suspects = null });
 
     /// <summary>
-    /// Returns the end that suspends a workflow until <paramref name="due"/>, or until a signal or a child wakes it.
+    /// Returns the outcome of a job's run that suspends its workflow until <paramref name="due"/>, or until a signal or
+    /// a child wakes it.
     /// </summary>
     public static RunEnd Waiting(string what, DateTimeOffset? due, long seen) =>
         new(Waits, (job, _) => job.Suspended(what, due)) { Seen = seen };
 
     /// <summary>
-    /// Returns the end that parks a job. It goes back to the queue without using an attempt, because another version of
-    /// the application may be able to run it (rule J14).
+    /// Returns the outcome for a job that this worker's code cannot run. The job is parked: it goes back to the queue
+    /// without using an attempt, because another version of the application may be able to run it (rule J14).
     /// </summary>
     public static RunEnd Parked(string error) =>
         new("parked", (job, _) => job.GivenBack() with { Unread = JobRecord.Cut(error) });
 
     /// <summary>
-    /// Returns the end that marks the job as dead and undoes nothing, so that a retry can continue it once the cause is
-    /// fixed. For a job that is being undone, it counts as a failed undo.
+    /// Returns the outcome of a job's run that marks the job as dead and undoes nothing, so that a retry can continue
+    /// it once the cause is fixed. For a job that is being undone, it counts as a failed undo.
     /// </summary>
     public static RunEnd PutAside(string error, bool hasUndo) =>
         new("dead", (job, now) =>

@@ -18,8 +18,9 @@ internal sealed class RunningHooks(int most, TimeSpan stopTimeout, CancellationT
     public bool IsIdle => free.CurrentCount == most;
 
     /// <summary>
-    /// Waits for a free place, and starts a hook without waiting for its end. The hook must not throw. If
-    /// <paramref name="token"/> is cancelled, the hook is still called, with a cancelled token.
+    /// Waits until fewer than the maximum of the application's hooks are running, and starts this one without waiting
+    /// for its end. The hook must not throw. If <paramref name="token"/> is cancelled, the hook is still called, with a
+    /// cancelled token.
     /// </summary>
     public async Task StartAsync(Func<CancellationToken, Task> hook, CancellationToken token)
     {
@@ -29,7 +30,10 @@ internal sealed class RunningHooks(int most, TimeSpan stopTimeout, CancellationT
         }
     }
 
-    /// <summary>Waits for the stop of the worker, and then until all hooks have ended or the timeout is over.</summary>
+    /// <summary>
+    /// Waits for the stop of the worker, and then until the application's running hooks, such as <c>OnDead</c>, have
+    /// ended or their timeout is over.
+    /// </summary>
     public async Task DrainAsync()
     {
         await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -10,9 +10,9 @@ namespace Loom.Jobs;
 internal sealed class ScheduleRepair(WorkerParts worker)
 {
     /// <summary>
-    /// How long a next time must look wrong before it is moved back. After a pause of its machine, a worker's date is
-    /// behind until its server next responds. If the worker moved a correct time back meanwhile, that time would be due
-    /// twice.
+    /// How long a schedule's next time must look too far ahead before it is moved back. After a pause of its machine, a
+    /// worker's date is behind until its server next responds. If the worker moved a correct time back meanwhile, that
+    /// time would be due twice.
     /// </summary>
     public static readonly TimeSpan WaitBeforeRepair = TimeSpan.FromSeconds(15);
 
@@ -22,12 +22,14 @@ internal sealed class ScheduleRepair(WorkerParts worker)
     private long? suspectSince;
 
     /// <summary>
-    /// When <see cref="WritesFor"/> must be called again, or null if that is not needed before a schedule changes.
+    /// When <see cref="WritesFor"/> must check the schedules for a wrong next time again, or null if that is not needed
+    /// before a schedule changes.
     /// </summary>
     public DateTimeOffset? DueAt { get; private set; }
 
     /// <summary>
-    /// Checks the schedules, and returns a correcting write for each wrong one once the wait is over.
+    /// Returns a write for each schedule whose next time lies too far ahead, which moves that time back. It returns
+    /// none until that has lasted for <c>WaitBeforeRepair</c>.
     /// </summary>
     public List<(Transaction Write, (JobSchedule, long) Version)> WritesFor(
         (JobSchedule Schedule, long Revision)[] all,

@@ -46,8 +46,9 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
     public void Leave(bool wasAlone) => Add(wasAlone ? -capacity : -1, 0);
 
     /// <summary>
-    /// Frees the place of a job whose handler has returned, and counts the job as ending. It must not be running alone.
-    /// Call <see cref="LeaveEnded"/> afterwards, in place of <see cref="Leave"/>.
+    /// Stops counting a job as running once its handler has returned, and counts it as ending until its outcome is
+    /// stored. It must not be a job that runs alone. Call <see cref="LeaveEnded"/> afterwards, in place of
+    /// <see cref="Leave"/>.
     /// </summary>
     public void BeginEnding() => Add(-1, 1);
 

@@ -31,8 +31,9 @@ internal sealed record WorkerParts(
     public SharedEntries Shared { get; } = new(JobReads.RunnerOf(Store, null));
 
     /// <summary>
-    /// Returns a record after <see cref="JobRecord.Settled"/>. If the job is then dead or cancelled, the record also
-    /// gets the time at which it expires.
+    /// Returns a job's record after the changes that need no handler, such as a stop at its deadline
+    /// (<see cref="JobRecord.Settled"/>). If the job is then dead or cancelled, the record also gets the time at which
+    /// it expires.
     /// </summary>
     /// <remarks>
     /// A job that still needs an undo does not expire, because it is the only record of that need. A child does expire,

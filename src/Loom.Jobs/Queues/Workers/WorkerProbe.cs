@@ -63,8 +63,8 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpk
         !(await worker.Store.GetInfoAsync().ConfigureAwait(false)).HasQuorum;
 
     /// <summary>
-    /// Returns whether the view is up to date: no live key was put after the view's revision, and none that the view
-    /// has was deleted.
+    /// Returns whether the worker's copy of the queue is up to date: no watched key was put after that copy's revision,
+    /// and none that it has was deleted.
     /// </summary>
     private async ValueTask<bool> HasCaughtUpAsync()
     {

@@ -28,8 +28,8 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
     }
 
     /// <summary>
-    /// Starts a transfer to a voter of the next configuration, if one is due. Writes wait during a transfer, so after a
-    /// failed attempt they get as much time as the attempt took.
+    /// Starts a transfer of leadership to a voter of the next configuration, if one is due. Writes wait during a
+    /// transfer, so after a failed attempt they get as much time as the attempt took.
     /// </summary>
     public void HandOver(Configuration next)
     {

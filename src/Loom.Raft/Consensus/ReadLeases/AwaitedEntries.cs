@@ -10,23 +10,24 @@ namespace Loom.Raft.Consensus.ReadLeases;
 internal sealed class AwaitedEntries(CoreState state)
 {
     /// <summary>
-    /// The indexes of the awaited entries that some holder still lacks, ascending. None of them is committed, so the
-    /// limit on uncommitted entries bounds the list (rule P5).
+    /// The indexes of the entries that must reach each holder of a read lease, and that some holder still lacks,
+    /// ascending. None of them is committed, so the limit on uncommitted entries bounds the list (rule P5).
     /// </summary>
     private readonly List<long> indexes = [];
 
     /// <summary>
-    /// Tests whether a command may change the scope. It is null while no lease is granted, and while leases cover the
-    /// whole state.
+    /// Tests whether a command may change the part of the state that read leases cover. It is null while no lease is
+    /// granted, and while leases cover the whole state.
     /// </summary>
     private Predicate<Entry>? mayChangeScope;
 
-    /// <summary>True if leases are granted, and they cover only a part of the state.</summary>
+    /// <summary>True if read leases are granted, and they cover only a part of the state.</summary>
     public bool HasScope => mayChangeScope is not null;
 
     /// <summary>
-    /// Adopts the scope of the configuration in force, when the first lease is granted. That scope holds until the last
-    /// lease has ended, because no lease is granted under a later configuration before then (rule G5).
+    /// Adopts the scope of read leases (the part of the state that they cover) from the configuration in force, when
+    /// the first lease is granted. That scope holds until the last lease has ended, because no lease is granted under a
+    /// later configuration before then (rule G5).
     /// </summary>
     public void Begin()
     {
@@ -34,7 +35,9 @@ internal sealed class AwaitedEntries(CoreState state)
         mayChangeScope = text.Length == 0 ? null : state.Options.LeaseScopeTest?.Invoke(text);
     }
 
-    /// <summary>Stops looking into entries, because the last lease has ended.</summary>
+    /// <summary>
+    /// Stops checking which entries the holders of read leases must receive, because the last lease has ended.
+    /// </summary>
     public void End()
     {
         mayChangeScope = null;
@@ -42,7 +45,8 @@ internal sealed class AwaitedEntries(CoreState state)
     }
 
     /// <summary>
-    /// Adds the awaited ones among newly appended entries to the list. Call it before the leader sends them.
+    /// Remembers which of the newly appended entries must reach each holder of a read lease before they commit. Call it
+    /// before the leader sends them.
     /// </summary>
     public void Note(ReadOnlySpan<Entry> entries)
     {
@@ -61,7 +65,8 @@ internal sealed class AwaitedEntries(CoreState state)
     }
 
     /// <summary>
-    /// Returns the last index that may commit while a holder has received the log only up to this index.
+    /// Returns the last index that may commit while the holder of a read lease has received the log only up to this
+    /// index.
     /// </summary>
     public long LimitFor(long received)
     {
@@ -74,12 +79,12 @@ internal sealed class AwaitedEntries(CoreState state)
         return next < indexes.Count ? indexes[next] - 1 : state.Log.LastIndex;
     }
 
-    /// <summary>Forgets the entries up to this index, which each holder has received.</summary>
+    /// <summary>Forgets the entries up to this index, which each holder of a read lease has received.</summary>
     public void ForgetUpTo(long index) => indexes.RemoveRange(0, CountUpTo(index));
 
     /// <summary>
-    /// Returns whether an entry must reach the holders. An entry that opens a session or does nothing need not, because
-    /// no read sees it.
+    /// Returns whether an entry must reach the holders of read leases before it commits. An entry that opens a session
+    /// or does nothing need not, because no read sees it.
     /// </summary>
     private static bool IsAwaited(in Entry entry, Predicate<Entry> mayChangeScope) =>
         entry.Kind switch

@@ -12,30 +12,33 @@ internal sealed class FollowerLease(CoreState state)
 {
     private const long Never = long.MinValue;
 
-    /// <summary>The time of the newest request.</summary>
+    /// <summary>The time of this member's newest request for a read lease.</summary>
     private long askedAt = Never;
 
     /// <summary>
-    /// The time of the newest request that has been released. A grant for it, or for an earlier request, is ignored.
+    /// The time of the newest request for a read lease that this member has given up since. A grant for that request,
+    /// or for an earlier request, is ignored.
     /// </summary>
     private long releasedAt = Never;
 
-    /// <summary>The time at which the lease ends.</summary>
+    /// <summary>The time at which this member's read lease ends.</summary>
     private long until = Never;
 
     /// <summary>
-    /// The index up to which the leader may have committed without waiting for this member. Reads must wait for it.
+    /// The index up to which the leader may have committed without waiting for this member. Reads under the lease must
+    /// wait for it.
     /// </summary>
     private long from;
 
     /// <summary>
-    /// True if a request is not released yet, so the leader may be waiting for this member's receipts.
+    /// True if this member has asked for a read lease and not released it yet, so the leader may be waiting to hear
+    /// which entries have arrived here.
     /// </summary>
     private bool IsAwaited => askedAt > releasedAt;
 
     private ulong Incarnation => state.Options.Incarnation;
 
-    /// <summary>Returns the current lease, which may have ended already.</summary>
+    /// <summary>Returns this member's current read lease, which may have ended already.</summary>
     /// <param name="received">The index up to which this log equals the leader's, whether flushed or not.</param>
     public HeldLease Held(long received)
     {
@@ -43,8 +46,8 @@ internal sealed class FollowerLease(CoreState state)
     }
 
     /// <summary>
-    /// Ends the lease at a change of term. What this member receives from a new leader says nothing about the leader
-    /// that granted the lease.
+    /// Ends the read lease at a change of term. What this member receives from a new leader says nothing about the
+    /// leader that granted the lease.
     /// </summary>
     public void Forget()
     {
@@ -54,8 +57,8 @@ internal sealed class FollowerLease(CoreState state)
     }
 
     /// <summary>
-    /// Asks for a lease or renews it, at most twice in a heartbeat interval. It releases a lease that is no longer
-    /// wanted.
+    /// Asks the leader for a read lease or renews it, at most twice in a heartbeat interval. It releases a lease that
+    /// is no longer wanted.
     /// </summary>
     public void Renew(long received)
     {

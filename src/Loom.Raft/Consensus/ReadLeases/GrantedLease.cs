@@ -8,11 +8,14 @@ internal sealed class GrantedLease(MemberId holder, ulong incarnation, long rece
     public ulong Incarnation { get; } = incarnation;
 
     /// <summary>
-    /// The index up to which the holder's reads wait for entries. So the leader may commit that far (rule G3).
+    /// The index up to which the holder of the lease has received the log, and makes its reads wait for those entries.
+    /// So the leader may commit that far (rule G3).
     /// </summary>
     public long Received { get; set; } = received;
 
-    /// <summary>The time of the newest granted request, by the holder's clock.</summary>
+    /// <summary>
+    /// The time of the newest request for this read lease that was granted, by the clock of the member that holds it.
+    /// </summary>
     public long AskedAt { get; set; } = long.MinValue;
 
     /// <summary>The time by the leader's clock from which the holder surely no longer reads by this lease.</summary>
@@ -29,7 +32,8 @@ internal sealed class GrantedLease(MemberId holder, ulong incarnation, long rece
     public bool IsSlow { get; set; }
 
     /// <summary>
-    /// An index, and the time by which the holder must have received it in order not to count as slow (rule G6).
+    /// A log index, and the time by which the holder of the read lease must have received it in order not to count as
+    /// slow (rule G6).
     /// </summary>
     public (long Index, long At) Due { get; set; }
 }

@@ -90,8 +90,9 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     public long LimitOf(GrantedLease lease) => awaited.LimitFor(lease.Received);
 
     /// <summary>
-    /// Returns whether a far member may commit up to this index by its own count (rule E9). That member cannot see the
-    /// holders' receipts, so it may do so only for entries that wait for no holder.
+    /// Returns whether a distant follower may commit up to this index by counting the voters' flushes itself (rule E9).
+    /// That follower cannot see what the holders of read leases have received, so it may do so only for entries that
+    /// wait for no holder.
     /// </summary>
     public bool AllowCounting(long index)
     {
@@ -157,7 +158,10 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         );
     }
 
-    /// <summary>Notes how far a holder has received the log. A receipt says that, and so does each renewal.</summary>
+    /// <summary>
+    /// Notes how far the holder of a read lease has received the log. A <c>ReadLeaseReceipt</c> says that, and so does
+    /// each request to renew the lease.
+    /// </summary>
     public void OnReceived(ReadMessage message, long received)
     {
         if (Find(message.From) is not { } lease || !IsOwn(lease, message))
@@ -252,7 +256,10 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         && member.Next > state.Commit
         && member.LeaseBackoff.HasEnded(state.Now);
 
-    /// <summary>Returns whether a request shows that its sender uses the same scope as this leader (rule G9).</summary>
+    /// <summary>
+    /// Returns whether a request for a read lease shows that its sender and this leader agree on which part of the
+    /// state leases cover (rule G9).
+    /// </summary>
     /// <remarks>
     /// A holder reads by the scope of the newest configuration in its own log, which must not be wider than the scope
     /// for which this leader waits. So it must have this leader's configuration. It must also have an entry of this
@@ -277,8 +284,8 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     private static bool IsOwn(GrantedLease lease, ReadMessage message) => lease.Incarnation == message.Incarnation;
 
     /// <summary>
-    /// Returns whether a release includes the newest granted request. A delayed release must not end a lease that was
-    /// granted after it.
+    /// Returns whether a holder's release of its read lease also covers its newest request that was granted. A delayed
+    /// release must not end a lease that was granted after it.
     /// </summary>
     private static bool Covers(ReadLeaseRelease release, GrantedLease lease) => release.AskedAt >= lease.AskedAt;
 

@@ -16,17 +16,20 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     private const long Never = long.MinValue;
 
     /// <summary>
-    /// The configuration to whose positions <see cref="ends"/> belongs, or null if no promise was asked for under the
-    /// current one.
+    /// The configuration whose member positions index <see cref="ends"/>. It is null if no voter was asked for a
+    /// promise to elect no other leader under the current configuration.
     /// </summary>
     private CommitQuorum? quorum;
 
-    /// <summary>For each member, the time by this leader's clock until which a lease may rest on its promise.</summary>
+    /// <summary>
+    /// For each member, the time by this leader's clock until which a read lease may rest on its promise to elect no
+    /// other leader.
+    /// </summary>
     private long[] ends = [];
 
     /// <summary>
-    /// The first round that asked for promises in this term and configuration. Responses to earlier rounds do not
-    /// count.
+    /// The first round of heartbeats that asked for promises to elect no other leader in this term and configuration.
+    /// Responses to earlier rounds do not count.
     /// </summary>
     private long firstRound;
 
@@ -40,15 +43,17 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     public long Until { get; private set; } = Never;
 
     /// <summary>
-    /// The duration of the next promises, in ns. It never exceeds the bound in the configuration, because a member that
-    /// restarts knows only that bound.
+    /// How long the next heartbeats ask the voters to promise to elect no other leader, in ns. It never exceeds the
+    /// bound in the configuration, because a member that restarts knows only that bound.
     /// </summary>
     public long Duration => Math.Min(needed, state.ReadLeaseDuration);
 
     /// <summary>True if a member has asked for a read lease within the last lease duration.</summary>
     public bool AreWanted => state.Now < askUntil;
 
-    /// <summary>Stops counting the promises so far, because the term or the configuration has changed.</summary>
+    /// <summary>
+    /// Discards the voters' promises to elect no other leader, because the term or the configuration has changed.
+    /// </summary>
     public void Forget()
     {
         quorum = null;
@@ -58,7 +63,10 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     /// <summary>Notes that a member wants a read lease, so that the next heartbeats ask for promises.</summary>
     public void Want() => askUntil = state.Now + state.ReadLeaseDuration;
 
-    /// <summary>Chooses the duration of the next promises from the members' links. Call it at each heartbeat.</summary>
+    /// <summary>
+    /// Chooses from the members' links how long the voters are asked to promise to elect no other leader. Call it at
+    /// each heartbeat.
+    /// </summary>
     /// <remarks>
     /// A promise delays a failover, so it is just long enough for leases to follow each other without a gap (rule G1).
     /// A lease must outlast the wait for a late heartbeat, and it also loses two round trips, or one heartbeat, on its
@@ -83,7 +91,10 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
         needed = Math.Max(floor, LeaseMargin.Lengthen(maxWait));
     }
 
-    /// <summary>Makes the leader's own promise at the start of a round, if promises are wanted.</summary>
+    /// <summary>
+    /// Lets the leader itself promise to elect no other leader, at the start of a round of heartbeats, if members want
+    /// read leases.
+    /// </summary>
     public void OnRound()
     {
         if (!AreWanted || state.ReadLeaseDuration == 0 || state.Configurations.Index > state.Commit)
@@ -107,8 +118,8 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     }
 
     /// <summary>
-    /// Returns whether the current round asks for the promise of a member that has flushed the log up to
-    /// <paramref name="match"/>.
+    /// Returns whether the current round of heartbeats asks a member that has flushed the log up to
+    /// <paramref name="match"/> to promise to elect no other leader.
     /// </summary>
     /// <remarks>
     /// The member must have the configuration on its disk. From that it knows the duration, and knows after a restart
@@ -119,8 +130,8 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
         quorum is not null && AreWanted && match >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
     /// <summary>
-    /// Counts the promise in a member's response. The promise is counted from the time at which the round was sent,
-    /// because it surely started after that.
+    /// Records a member's promise to elect no other leader, from its response to a heartbeat. The promise is counted
+    /// from the time at which the heartbeat was sent, because it surely started after that.
     /// </summary>
     public void OnPromise(HeartbeatResponse response)
     {

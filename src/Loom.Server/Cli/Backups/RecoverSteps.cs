@@ -28,7 +28,8 @@ internal sealed record RecoverSteps(
     private bool MayJoinMore => Reports.Any() || Survivors.Count == 1 || Plan.NotExamined.Count > 0;
 
     /// <summary>
-    /// The advice for when directories are damaged. It names only what the operator has not tried yet.
+    /// The advice that <c>loom recover</c> prints when surviving data directories are damaged, such as to use
+    /// <c>--accept-risk</c>. It names only what the operator has not tried yet.
     /// </summary>
     private string Accept =>
         !string.IsNullOrWhiteSpace(AcceptedRisk) || !Survivors.Any(one => one.HasState)
@@ -37,7 +38,10 @@ internal sealed record RecoverSteps(
             ? $"{Join}. Without them, accept a damaged directory with --accept-risk REASON"
         : "accept a damaged directory with --accept-risk REASON";
 
-    /// <summary>The sentence that tells the operator what to do next.</summary>
+    /// <summary>
+    /// The sentence in which <c>loom recover</c> tells the operator what to do next, such as to restore a backup or to
+    /// start the surviving members.
+    /// </summary>
     public string Next =>
         Plan.Obstacle switch
         {
@@ -48,7 +52,7 @@ internal sealed record RecoverSteps(
             _ => $"Next, {There}",
         };
 
-    /// <summary>The members whose directory was examined and is not in order.</summary>
+    /// <summary>The members whose data directory <c>loom recover</c> has examined and found damaged.</summary>
     private string[] Damaged => [.. Plan.Open.Except(Plan.NotExamined)];
 
     private string[] Unknown => [.. Plan.Open.Intersect(Plan.NotExamined)];
@@ -65,14 +69,18 @@ internal sealed record RecoverSteps(
                 : Accept
         ) + $". Name those that are lost for good: --lost {string.Join(',', Lost.Union(Plan.Open))}";
 
-    /// <summary>The flags that the operator has already given, and must repeat in the next command.</summary>
+    /// <summary>
+    /// The flags <c>--lost</c> and <c>--accept-risk</c> as the operator has given them, to repeat in the next
+    /// <c>loom recover</c> command.
+    /// </summary>
     private string Given =>
         (Lost.Length == 0 ? "" : $" --lost {string.Join(',', Lost)}")
         + (string.IsNullOrWhiteSpace(AcceptedRisk) ? "" : $" --accept-risk '{AcceptedRisk}'");
 
     /// <summary>
-    /// The command to run on the machine of the best directory. It includes the reports, because that machine knows
-    /// nothing of the other directories.
+    /// The advice to run <c>loom recover</c> on the machine of the data directory that holds the most, with the full
+    /// command. The command includes the report files about the other directories, because that machine knows nothing
+    /// of them.
     /// </summary>
     private string There =>
         $"on {Plan.Best!.Machine}: loom recover {string.Join(' ', Reports.Prepend(Plan.Best.Path))}{Given} --data-dir NEW";
@@ -80,7 +88,9 @@ internal sealed record RecoverSteps(
     private IEnumerable<string> Reports =>
         Paths.Where(path => !Directory.Exists(path)).Select(path => Path.GetFileName(path));
 
-    /// <summary>The error that says why no new cluster may be created here, or null if one may.</summary>
+    /// <summary>
+    /// The error that says why <c>loom recover</c> may not create a new cluster on this machine, or null if it may.
+    /// </summary>
     public CommandException? Refusal =>
         Plan.Obstacle switch
         {

@@ -11,8 +11,8 @@ namespace Loom.Server.Cli.Backups;
 internal static class RecoverText
 {
     /// <summary>
-    /// The caveat about copies of a directory. A copy from its member's last run looks like the directory of a member
-    /// that was cut off, so we cannot always detect it.
+    /// The caveat that <c>loom recover</c> prints about copies of a data directory. A copy from its member's last run
+    /// looks like the directory of a member that was cut off, so we cannot always detect it.
     /// </summary>
     private const string NoCopies =
         "one of these directories is an earlier copy, such as a disk snapshot. Not every copy is noticed: leave it out";
@@ -34,8 +34,8 @@ internal static class RecoverText
     }
 
     /// <summary>
-    /// Prints the directory that was created, after the plan that has been printed already. In JSON, this prints the
-    /// plan too, because both are one object.
+    /// Prints the data directory that <c>loom recover</c> has created, after the recovery plan that has been printed
+    /// already. In JSON, this prints the plan too, because both are one object.
     /// </summary>
     public static void WriteMade(
         DataWriter data,
@@ -54,7 +54,8 @@ internal static class RecoverText
     }
 
     /// <summary>
-    /// Returns, as a phrase, the names of the members that have an undamaged directory among the survivors.
+    /// Returns the names of the members that have an undamaged data directory among the surviving ones, as a phrase
+    /// such as "a, b and c".
     /// </summary>
     public static string Sound(IEnumerable<LoomSurvivor> survivors) =>
         Join(

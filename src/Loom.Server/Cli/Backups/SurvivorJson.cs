@@ -43,8 +43,9 @@ internal static partial class SurvivorJson
     }
 
     /// <summary>
-    /// The serializer, which is generated at build time because the native node cannot find properties by reflection. A
-    /// property that a report lacks gets the zero value of its type, whatever default the record declares.
+    /// The JSON serializer for the descriptions of surviving data directories. It is generated at build time, because
+    /// the native node cannot find properties by reflection. A property that a report lacks gets the zero value of its
+    /// type, whatever default the record declares.
     /// </summary>
     [JsonSourceGenerationOptions(
         PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

@@ -55,7 +55,9 @@ internal static class CallFailure
         };
     }
 
-    /// <summary>Translates an error that the store has reported with a code.</summary>
+    /// <summary>
+    /// Converts an error that the store has reported with a code into the command's error, with its exit code and hint.
+    /// </summary>
     /// <param name="error">The error of a call that applied nothing.</param>
     /// <param name="write">Whether the call was a write. The message must then say that it was not applied.</param>
     /// <param name="hasFix">Whether the error's message already says what to do.</param>

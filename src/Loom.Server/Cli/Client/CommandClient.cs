@@ -125,7 +125,10 @@ internal sealed class CommandClient : IAsyncDisposable
     /// </summary>
     public Task<Revision> ReadBarrierAsync() => ReadAsync(store => store.ReadBarrierAsync(interrupted).AsTask());
 
-    /// <summary>Starts a server stream at the server of the last call.</summary>
+    /// <summary>
+    /// Starts a server-streaming RPC at the server that the client has called last, and returns a reader of its
+    /// responses.
+    /// </summary>
     public Task<ResponseStream<T>> StreamAsync<T>(Func<CallInvoker, CallOptions, AsyncServerStreamingCall<T>> rpc)
         where T : class =>
         ReadAsync(async _ =>
@@ -160,7 +163,10 @@ internal sealed class CommandClient : IAsyncDisposable
     public ResumingWatch Watch(WatchQuery query) =>
         new(core, credentials, ClientTranslation.Request(query)) { IsStrict = true };
 
-    /// <summary>Notes that a server is called, and returns its endpoint as the user wrote it.</summary>
+    /// <summary>
+    /// Records the server in <see cref="LastEndpoint"/> as the one that is being called, and returns its endpoint as
+    /// the user wrote it.
+    /// </summary>
     public string Use(ServerConnection server) =>
         LastEndpoint = Endpoints[Array.IndexOf(core.Settings.Endpoints, server.Url)];
 

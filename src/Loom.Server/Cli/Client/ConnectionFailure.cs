@@ -25,7 +25,9 @@ internal static class ConnectionFailure
         "unsupported certificate",
     ];
 
-    /// <summary>Returns the command's error for a search that found no server.</summary>
+    /// <summary>
+    /// Returns the error that a command reports when the client has found no usable server at any endpoint.
+    /// </summary>
     /// <param name="none">The client's reason why it found no server.</param>
     /// <param name="endpoints">The endpoints, as the user wrote them.</param>
     public static CommandException Translate(LoomException none, IReadOnlyList<string> endpoints)

@@ -42,7 +42,10 @@ internal sealed class MemberChangeCommand
     /// </summary>
     public bool NeedsNewestMembers { get; init; }
 
-    /// <summary>Sets the command's action, which sends the changes to the cluster and prints the result.</summary>
+    /// <summary>
+    /// Sets the command's action, which sends the requested membership changes to the cluster and prints the resulting
+    /// members.
+    /// </summary>
     /// <param name="changes">Returns the changes that the user asks for. It gets the current members, to look up
     /// names.</param>
     /// <param name="advice">Returns what to do next, given the members after the change and the cluster's token. It is

@@ -137,8 +137,8 @@ internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyn
     }
 
     /// <summary>
-    /// Throws if the feed has had no stream for too long. The first attempt at the next member always gets the timeout
-    /// of a call, even if <see cref="RetryFor"/> is shorter.
+    /// Throws if the watch has had no stream to any member for too long. The first attempt at the next member always
+    /// gets the timeout of a call, even if <see cref="RetryFor"/> is shorter.
     /// </summary>
     private void ThrowIfLost()
     {

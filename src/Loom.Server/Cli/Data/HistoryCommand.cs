@@ -141,7 +141,10 @@ internal static class HistoryCommand
         }
     }
 
-    /// <summary>Keeps the newest changes, oldest first, and drops older ones beyond the max count or size.</summary>
+    /// <summary>
+    /// Collects the changes that <c>loom history</c> will print, oldest first. Beyond the max count or size, it drops
+    /// the oldest ones.
+    /// </summary>
     private sealed class Changes(long most, long compacted)
     {
         private long bytes;

@@ -28,7 +28,7 @@ internal sealed class LockHold(Func<double> used, Func<string?> lost)
 
     public static LockHold Of(LockHandle handle) => new(() => handle.RenewedLease.Used, () => handle.LostReason);
 
-    /// <summary>Waits until the work ends or the lock is lost.</summary>
+    /// <summary>Waits until the work that runs under the lock ends, or the lock is lost.</summary>
     /// <returns>The <see cref="Loss"/>, or null if the work ended with the lock held. A loss is reported even if the
     /// work has ended, because the work may have run without the lock.</returns>
     public async Task<string?> WaitAsync(Task work)
@@ -46,7 +46,10 @@ internal sealed class LockHold(Func<double> used, Func<string?> lost)
         }
     }
 
-    /// <summary>Asks the processes to end while there is time for that, and kills those that are left.</summary>
+    /// <summary>
+    /// Stops the user's command and its descendants. It sends SIGTERM and waits, as long as the lock's lease leaves
+    /// time for that, and then kills those that are left.
+    /// </summary>
     /// <returns>False if a process has survived. The lock must then not be released early.</returns>
     public async Task<bool> StopAsync(ProcessFamily family)
     {

@@ -118,7 +118,8 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
     }
 
     /// <summary>
-    /// Returns the value of the revision option, or null if it is not given. As in etcdctl, 0 counts as not given.
+    /// Returns the revision that the user has given as a number, or null if that option is not given. As in etcdctl, 0
+    /// counts as not given.
     /// </summary>
     private long? NumberIn(ParseResult parsed) =>
         parsed.GetValue(revision) == 0 ? null : OptionValues.Positive(parsed, revision);

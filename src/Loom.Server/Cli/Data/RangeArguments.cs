@@ -48,7 +48,8 @@ internal sealed class RangeArguments(string prefixHelp = "all keys that begin wi
             : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     /// <summary>
-    /// Returns the range for a key and an end that the command has picked out of its arguments itself.
+    /// Returns the range that a key and an optional end describe together with <c>--prefix</c> and <c>--from-key</c>.
+    /// It is for a command that has picked the key and the end out of its arguments itself.
     /// </summary>
     public KeyRange Read(ParseResult parsed, string key, string? end) =>
         Of(key, end, parsed.GetValue(prefix), parsed.GetValue(fromKey));

@@ -18,7 +18,8 @@ namespace Loom.Server.Cli.Diagnosis;
 internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsyncDisposable
 {
     /// <summary>
-    /// The extra time that a call gets, beyond the time for which the node itself waits for the members.
+    /// The extra timeout that the doctor's call to a node gets, beyond the time for which that node itself waits for
+    /// the members.
     /// </summary>
     private static readonly TimeSpan Slack = TimeSpan.FromSeconds(10);
 
@@ -30,7 +31,10 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     private Visit[] followed = [];
     private Visit? gatherer;
 
-    /// <summary>Returns the state of each endpoint, and the facts of all members that could be reached.</summary>
+    /// <summary>
+    /// Asks the endpoints for the doctor. Returns how each endpoint has responded, and the reports of all members that
+    /// could be reached.
+    /// </summary>
     /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is an
     /// observer.</exception>
     public async Task<Observations> ObserveAsync()
@@ -69,7 +73,10 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             : new Observations([.. visits.Select(visit => visit.Facts)], cluster);
     }
 
-    /// <summary>Fetches the metrics and events from the endpoint that gathered the facts.</summary>
+    /// <summary>
+    /// Fetches the members' metrics and events for a bug report, from the endpoint that has gathered their reports for
+    /// <see cref="ObserveAsync"/>.
+    /// </summary>
     /// <exception cref="CommandException">That endpoint no longer responds.</exception>
     public Task<CollectResponse> CollectAsync() =>
         gatherer!.Client.ReadAsync(
@@ -90,7 +97,8 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     }
 
     /// <summary>
-    /// Returns the first report, in which each member without facts is filled in from the second report.
+    /// Merges two reports on a cluster: it returns the first, in which each member that did not respond is filled in
+    /// from the second.
     /// </summary>
     internal static ClusterReport Join(ClusterReport first, ClusterReport second) =>
         first with

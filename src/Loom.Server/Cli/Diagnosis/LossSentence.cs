@@ -4,8 +4,8 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary>
-/// Words the sentence on what the cluster can still lose, from the responses of all members that <c>loom status</c>
-/// asked.
+/// Builds the sentence of <c>loom status</c> that says which further members or datacenters the cluster can lose, from
+/// the responses of all members that were asked.
 /// </summary>
 internal static class LossSentence
 {

@@ -8,7 +8,10 @@ namespace Loom.Server.Cli.Diagnosis;
 /// </summary>
 internal static class ObserverLine
 {
-    /// <summary>Returns the line, or null if the members that responded feed no observer.</summary>
+    /// <summary>
+    /// Returns the line of <c>loom status</c> that counts the observers which each member feeds, or null if the members
+    /// that responded feed none.
+    /// </summary>
     public static string? Of(IReadOnlyList<MemberReport> responses)
     {
         string[] sources =

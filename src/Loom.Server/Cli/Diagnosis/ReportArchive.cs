@@ -21,7 +21,7 @@ internal sealed class ReportArchive(DateTimeOffset now)
 
     public IReadOnlyCollection<string> Files => files.Keys;
 
-    /// <summary>What could not be collected, and why.</summary>
+    /// <summary>The parts of the bug report that could not be collected, each with the reason.</summary>
     public IReadOnlyList<string> Missing => missing;
 
     public void Add(string name, string text) => files[name] = text;

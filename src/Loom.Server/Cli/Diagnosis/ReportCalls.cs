@@ -49,8 +49,8 @@ internal static class ReportCalls
     }
 
     /// <summary>
-    /// Returns a member's own report, or null if it does not respond. It makes no call if <paramref name="first"/> is
-    /// already that member's report.
+    /// Asks a member for its own status report, and returns null if it does not respond. It makes no call if
+    /// <paramref name="first"/>, a report that was fetched before, is already that member's.
     /// </summary>
     public static async Task<MemberReport?> OwnAsync(
         ClusterMember member,

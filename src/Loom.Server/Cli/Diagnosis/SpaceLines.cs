@@ -10,7 +10,10 @@ namespace Loom.Server.Cli.Diagnosis;
 /// </summary>
 internal static class SpaceLines
 {
-    /// <summary>Returns the lines, in the order in which they are printed.</summary>
+    /// <summary>
+    /// Returns the lines about space that <c>loom status</c> prints: the sizes, each alarm, and each member that
+    /// refuses puts.
+    /// </summary>
     /// <param name="newest">The report of the most up-to-date member.</param>
     /// <param name="members">Each member's own report.</param>
     /// <param name="withSizes">Whether to start with the line of sizes, which is for people.</param>

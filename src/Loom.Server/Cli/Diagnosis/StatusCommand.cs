@@ -153,7 +153,7 @@ internal static class StatusCommand
 
     /// <summary>
     /// Returns a line for each member to which others have no connection. A member that is down is down for all others,
-    /// so those with the same trouble share one line.
+    /// so the members that report the same error about it share one line.
     /// </summary>
     private static IEnumerable<string> Unconnected(StatusRow[] rows) =>
         rows.SelectMany(row =>

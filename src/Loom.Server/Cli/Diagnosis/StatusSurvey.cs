@@ -99,8 +99,9 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         own.Members.Any(m => m.Id == member.Id && m.IsHeard);
 
     /// <summary>
-    /// Asks each member that <paramref name="told"/> lists for its report, and returns a row for each. A member that
-    /// was already asked is not asked again, unless it was silent and now has other URLs.
+    /// Asks each member that the report <paramref name="told"/> lists for its own report, and returns a row for each. A
+    /// member that has a row in <paramref name="asked"/> is not asked again, unless it did not respond and now has
+    /// other URLs.
     /// </summary>
     private static Task<StatusRow[]> CallAllAsync(MemberReport told, StatusRow[] asked, CommandSession session) =>
         Task.WhenAll(
@@ -142,8 +143,8 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         ?? first;
 
     /// <summary>
-    /// Returns a survey with fresh reports from the members that responded. The first member is asked at the user's
-    /// endpoint, because it may be reachable only there.
+    /// Asks the members that responded again, and returns a copy with their fresh reports. The member with the id
+    /// <paramref name="first"/> is asked at the user's endpoint, because it may be reachable only there.
     /// </summary>
     private async Task<StatusSurvey> RefreshAsync(ulong first, CommandSession session) =>
         this with
@@ -177,8 +178,9 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         : MemberCondition.Up;
 
     /// <summary>
-    /// Returns whether a live member has not reached <see cref="DueIndex"/>. For a member that gave no report, it uses
-    /// what the leader knows to be on that member's disk.
+    /// Returns whether a live member is behind: it has not applied what was committed when <c>loom status</c> started
+    /// (<see cref="DueIndex"/>). For a member that gave no report, it uses what the leader knows to be on that member's
+    /// disk.
     /// </summary>
     private bool Lags(StatusRow row) =>
         IsHeard(row)

@@ -21,8 +21,8 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
     private readonly ulong own = (cluster << RunBits) | ((ulong)run & ((1 << RunBits) - 1));
 
     /// <summary>
-    /// Returns the ids of the fences that imports into this cluster have raised. Those of earlier runs may be lifted
-    /// once this run has taken over.
+    /// Returns the ids of the alarms (fences) with which imports into this Loom cluster have stopped etcd's writes.
+    /// Those of an earlier <c>loom import</c> may be disarmed once this one has taken over.
     /// </summary>
     /// <exception cref="CommandException">etcd has any other alarm.</exception>
     public async Task<ulong[]> FindAsync()
@@ -54,7 +54,7 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
 
     public Task LiftAsync(ulong id) => client.RunAsync(one => LiftAsync(one, id));
 
-    /// <summary>Raises the fence again if one of its two alarms was disarmed.</summary>
+    /// <summary>Raises the two alarms that stop etcd's writes (the fence) again, if one of them was disarmed.</summary>
     /// <returns>True if it had to be raised again, and false if both alarms were in place.</returns>
     public async Task<bool> MendAsync()
     {
@@ -69,7 +69,9 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
         return true;
     }
 
-    /// <summary>Lifts this run's fence, even after Ctrl-C.</summary>
+    /// <summary>
+    /// Disarms the alarms with which this <c>loom import</c> has stopped etcd's writes, even after Ctrl-C.
+    /// </summary>
     /// <returns>False if etcd did not confirm that.</returns>
     public async Task<bool> TryLiftOwnAsync()
     {

@@ -40,7 +40,7 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
         }
     }
 
-    /// <summary>Copies all changes that etcd has acknowledged until now.</summary>
+    /// <summary>Copies to the Loom cluster all changes that etcd has acknowledged until now.</summary>
     /// <returns>False if etcd has compacted a change that is still needed.</returns>
     public async Task<bool> CatchUpAsync()
     {
@@ -73,8 +73,8 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
     }
 
     /// <summary>
-    /// Compares the hash of the changes that etcd has sent since the last comparison with the cluster's hash of them,
-    /// and throws if they differ. Its time depends only on those changes.
+    /// Compares the hash of the changes that etcd has sent since the last comparison with the Loom cluster's hash of
+    /// them, and throws if they differ. Its duration depends only on those changes.
     /// </summary>
     public async Task ProveAsync()
     {

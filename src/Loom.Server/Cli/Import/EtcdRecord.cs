@@ -8,7 +8,8 @@ namespace Loom.Server.Cli.Import;
 internal static class EtcdRecord
 {
     /// <summary>
-    /// Returns the record for a pair from a snapshot or a watch. For a tombstone, only the key is kept.
+    /// Converts a key-value pair from a snapshot or a watch of etcd into the form in which it is copied to Loom, at the
+    /// revision and sub-revision <paramref name="at"/>. For a tombstone (a delete), only the key is kept.
     /// </summary>
     public static ImportedRecord Of(RecordKey at, EtcdKeyValue pair, bool isTombstone) =>
         isTombstone

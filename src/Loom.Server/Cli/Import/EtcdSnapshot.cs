@@ -63,7 +63,10 @@ internal sealed class EtcdSnapshot
 
     public long LiveKeys { get; private set; }
 
-    /// <summary>The number of records in the file, including those that an unfinished compaction has left.</summary>
+    /// <summary>
+    /// The number of key versions and tombstones in etcd's snapshot file, including those that an unfinished compaction
+    /// has left.
+    /// </summary>
     public long Records { get; }
 
     /// <summary>An upper bound on the bytes of Loom's quota that this state needs.</summary>
@@ -90,8 +93,8 @@ internal sealed class EtcdSnapshot
     public uint Hash { get; private set; }
 
     /// <summary>
-    /// Returns, in order, the records that the compaction keeps (rule S2). Meanwhile it computes <see cref="Hash"/>
-    /// from etcd's own bytes.
+    /// Returns, in revision order, the key versions and tombstones of the snapshot that remain after etcd's compaction
+    /// (rule S2). Meanwhile it computes <see cref="Hash"/> from etcd's own bytes.
     /// </summary>
     public IEnumerable<ImportedRecord> Kept()
     {
@@ -116,8 +119,8 @@ internal sealed class EtcdSnapshot
     }
 
     /// <summary>
-    /// Returns whether the compaction has kept a record of the key. If not, any older version of the key is gone in
-    /// etcd.
+    /// Returns whether etcd's snapshot still has a version of this key at or below the compacted revision. If not, any
+    /// older version of the key is gone in etcd.
     /// </summary>
     public bool HasSurvivor(ReadOnlySpan<byte> key) => keys.GetValueOrDefault(IdOf(key)).Survivor.Main > 0;
 
@@ -197,7 +200,7 @@ internal sealed class EtcdSnapshot
         history = new(survivor, isHistory, record.Create, record.Version);
     }
 
-    /// <summary>What the reader remembers about one key.</summary>
+    /// <summary>What is remembered about the versions of one key while etcd's snapshot is read.</summary>
     /// <param name="Survivor">The one record that the compaction keeps, or zeros if there is none.</param>
     /// <param name="HasLater">Whether the key has records above the compacted revision.</param>
     /// <param name="Create">The create revision of its newest record.</param>

@@ -82,8 +82,8 @@ internal static class EtcdUsers
         key.IsEmpty && !end.IsEmpty ? ByteString.CopyFrom(0) : key;
 
     /// <summary>
-    /// Checks the state against Loom's limits by encoding and decoding it. The members decode it in the same way, and
-    /// would otherwise refuse the last step of the import.
+    /// Checks etcd's converted users and roles against Loom's limits, by encoding and decoding them. The members decode
+    /// them in the same way, and would otherwise refuse the last request of the import.
     /// </summary>
     private static AuthState Checked(AuthState state)
     {

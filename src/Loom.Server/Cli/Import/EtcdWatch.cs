@@ -14,11 +14,12 @@ internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
 {
     private ResponseStream<WatchResponse>? call;
 
-    /// <summary>The revision up to which all changes have been returned.</summary>
+    /// <summary>The revision of etcd up to which this watch has returned all changes.</summary>
     public long Revision { get; private set; } = revision;
 
     /// <summary>
-    /// Returns the changes of at least one revision, or null if etcd has compacted the next revision.
+    /// Returns etcd's next changes, those of at least one whole revision, or null if etcd has compacted the next
+    /// revision.
     /// </summary>
     public Task<List<Event>?> NextAsync() =>
         client.RunAsync(async one =>
@@ -42,7 +43,8 @@ internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
     }
 
     /// <summary>
-    /// Sends the stream's only request, and returns its responses. If sending fails, the responses end too.
+    /// Sends the request that creates the watch, which is the only one on this two-way stream, and returns the stream
+    /// of responses. If sending fails, the responses end too.
     /// </summary>
     private static AsyncServerStreamingCall<WatchResponse> Begin(
         AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch,

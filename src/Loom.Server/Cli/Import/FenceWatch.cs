@@ -4,7 +4,8 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// Watches etcd from the switch until it has stopped, to make sure that it takes no more writes (rule I3).
+/// Polls etcd after <c>loom import</c> has switched the writes to Loom, until etcd has stopped, to make sure that it
+/// takes no more writes (rule I3).
 /// </summary>
 /// <remarks>
 /// One <c>etcdctl alarm disarm</c> lifts the fence, and an operator who sees the alarm is tempted to run it. So this
@@ -13,13 +14,17 @@ namespace Loom.Server.Cli.Import;
 internal sealed class FenceWatch(EtcdSource source, EtcdFence fence, CommandSession session)
 {
     /// <summary>
-    /// How many polls in a row must find etcd gone. One broken connection does not show that all members have stopped.
+    /// How many polls in a row must find etcd unreachable before it counts as stopped. One broken connection does not
+    /// show that all members have stopped.
     /// </summary>
     private const int SilentRounds = 8;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Polls etcd until it has stopped, or the user interrupts the command.</summary>
+    /// <summary>
+    /// Polls etcd, after the switch to Loom, to check that it takes no more writes. It returns when etcd has stopped,
+    /// or the user interrupts the command.
+    /// </summary>
     /// <param name="cluster">The id of the etcd cluster. Another cluster may take over its addresses, and must get no
     /// alarm.</param>
     /// <param name="switched">The last revision of etcd that Loom has.</param>

@@ -15,7 +15,10 @@ internal sealed class ImportCalls(CommandClient client, CommandSession session)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a step is retried. Endpoints that have never responded are not retried.</summary>
+    /// <summary>
+    /// How long a failed call or download of <c>loom import</c> is retried. Endpoints that have never responded are not
+    /// retried.
+    /// </summary>
     public TimeSpan RetryFor { get; set; } = client.Timeout;
 
     public CommandClient Client => client;

@@ -15,7 +15,8 @@ namespace Loom.Server.Cli.Import;
 internal sealed class ImportTarget(ImportCalls client)
 {
     /// <summary>
-    /// The bytes that a step needs in addition to its records, if the caller has the longest possible name.
+    /// The bytes that one request of <c>loom import</c> needs in addition to the key versions that it carries, if the
+    /// caller has the longest possible user name.
     /// </summary>
     public const int FrameBytes = 512;
 
@@ -33,11 +34,15 @@ internal sealed class ImportTarget(ImportCalls client)
 
     public bool HasBegun { get; private set; }
 
-    /// <summary>The position after the last record that the cluster has, or that is on its way there.</summary>
+    /// <summary>
+    /// The revision and sub-revision after the last change of etcd that the Loom cluster has, or that is on its way
+    /// there. The copy continues here.
+    /// </summary>
     public RecordKey Next { get; private set; }
 
     /// <summary>
-    /// The source's compacted revision, which is sent with each step of records. It is -1 if there is none.
+    /// etcd's compacted revision, which is sent to the Loom cluster with each batch of copied changes. It is -1 if
+    /// there is none.
     /// </summary>
     public long Compacted { get; set; } = -1;
 
@@ -55,7 +60,7 @@ internal sealed class ImportTarget(ImportCalls client)
                 ]
         ).Any(code => exception.Code == LoomError.NameOf(code));
 
-    /// <summary>Returns the cluster's status of the import.</summary>
+    /// <summary>Asks the Loom cluster whether an import from etcd is under way there, and how far it has got.</summary>
     /// <exception cref="TakenOverException">This run had started, and another one has taken over.</exception>
     public async Task<ImportStatusResponse> StatusAsync()
     {
@@ -76,8 +81,8 @@ internal sealed class ImportTarget(ImportCalls client)
     }
 
     /// <summary>
-    /// Starts this run, and returns the status from which it continues. From now on the cluster accepts only this run's
-    /// steps.
+    /// Starts or takes over the import from the etcd with the id <paramref name="source"/>, and returns the status from
+    /// which the copy continues. From now on the cluster refuses the requests of any earlier <c>loom import</c>.
     /// </summary>
     public async Task<ImportStatusResponse> BeginAsync(ulong source)
     {
@@ -90,8 +95,8 @@ internal sealed class ImportTarget(ImportCalls client)
     }
 
     /// <summary>
-    /// Adds a record to the next step, after sending that step if it is full. A record that the cluster already has is
-    /// skipped.
+    /// Adds one change of etcd to the batch that goes to the Loom cluster next, after sending that batch if it is full.
+    /// A change that the cluster already has is skipped.
     /// </summary>
     public async ValueTask AddAsync(ImportedRecord record)
     {
@@ -111,7 +116,9 @@ internal sealed class ImportTarget(ImportCalls client)
         Next = new(record.Main, record.Sub + 1);
     }
 
-    /// <summary>Sends the remaining records, and waits until all are acknowledged.</summary>
+    /// <summary>
+    /// Sends the changes of etcd that are still buffered to the Loom cluster, and waits until all are acknowledged.
+    /// </summary>
     public async Task FlushAsync()
     {
         if (records.Count > 0)
@@ -122,7 +129,10 @@ internal sealed class ImportTarget(ImportCalls client)
         await underWay;
     }
 
-    /// <summary>Compacts the cluster at <see cref="Compacted"/>, which may lie above its last record.</summary>
+    /// <summary>
+    /// Compacts the Loom cluster at etcd's compacted revision (<see cref="Compacted"/>), which may lie above the last
+    /// change that was copied.
+    /// </summary>
     public async Task CompactAsync()
     {
         await FlushAsync();

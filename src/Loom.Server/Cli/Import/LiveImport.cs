@@ -21,7 +21,8 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     public ulong EtcdCluster { get; private set; }
 
     /// <summary>
-    /// Copies etcd, and keeps following its changes without switching. It ends only with an exception.
+    /// Copies etcd into the Loom cluster, and keeps copying its changes, without ever switching the writes to Loom. It
+    /// ends only with an exception.
     /// </summary>
     public async Task<ImportOutput> FollowAsync()
     {
@@ -85,8 +86,8 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     }
 
     /// <summary>
-    /// Downloads a snapshot of etcd, and copies it into the cluster. Returns null if the snapshot is too old, because
-    /// the cluster is already compacted further.
+    /// Downloads a snapshot of etcd, and copies it into the Loom cluster. Returns null if the snapshot is too old,
+    /// because the Loom cluster is already compacted further.
     /// </summary>
     private async Task<(EtcdSnapshot Snapshot, SnapshotCopy Copy)?> CopyAsync()
     {
@@ -111,7 +112,8 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     }
 
     /// <summary>
-    /// Does all the slow work of a switch while etcd still takes writes. Returns etcd's leases, or null if a new
+    /// Prepares the switch from etcd to Loom while etcd still takes writes, by doing the slow work: catching up,
+    /// checking the copy and reading the leases. Returns the TTL of each of etcd's leases by id, or null if a new
     /// snapshot is needed.
     /// </summary>
     private async Task<Dictionary<long, long>?> NearAsync(EtcdFollower follower, EtcdSnapshot snapshot)
@@ -189,8 +191,8 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     }
 
     /// <summary>
-    /// Opens Loom for clients. If that fails, etcd's fence is lifted only if Loom is known to have refused, because
-    /// otherwise both might take writes.
+    /// Ends the import from etcd, which opens Loom for clients. If that fails, etcd is allowed to take writes again
+    /// only if Loom is known to have refused, because otherwise both might take writes.
     /// </summary>
     private async Task FinishAsync(long revision, byte[] users)
     {

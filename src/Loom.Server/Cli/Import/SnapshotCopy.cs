@@ -6,7 +6,8 @@ using Loom.Store.State;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>
-/// Copies a snapshot of etcd into the cluster, and continues from wherever an earlier run has stopped.
+/// Copies a snapshot of etcd into the Loom cluster, and continues from wherever an interrupted <c>loom import</c> has
+/// stopped.
 /// </summary>
 internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, CommandSession session)
 {
@@ -16,11 +17,15 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
     public AuthState Users { get; private set; } = snapshot.Users;
 
     /// <summary>
-    /// The encoded <see cref="Users"/> for the last step of the import. It is empty if there are no users and no roles.
+    /// etcd's users and roles (<see cref="Users"/>), encoded for the request that ends the import. It is empty if there
+    /// are no users and no roles.
     /// </summary>
     public byte[] EncodedUsers => Users is { Users.Count: 0, Roles.Count: 0 } ? [] : Users.Encode();
 
-    /// <summary>Throws unless the cluster is new, or holds an unfinished import from the same source.</summary>
+    /// <summary>
+    /// Throws unless the Loom cluster is new, or holds an unfinished import from the same etcd cluster or snapshot
+    /// file, whose id is <paramref name="source"/>.
+    /// </summary>
     public static void RequireTarget(ImportStatusResponse status, ulong source)
     {
         if (status.Running && status.Source != source)
@@ -41,8 +46,9 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
     }
 
     /// <summary>
-    /// Copies the snapshot, and verifies the copy by its hash. It calls <paramref name="begun"/> once this run has
-    /// taken over the cluster.
+    /// Copies etcd's snapshot into the Loom cluster, and verifies the copy by its hash. It calls
+    /// <paramref name="begun"/> once the cluster accepts the requests of this <c>loom import</c>, and no longer those
+    /// of an earlier one.
     /// </summary>
     /// <returns>False if the cluster is compacted further than the snapshot, so that a newer snapshot is
     /// needed.</returns>
@@ -126,7 +132,10 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
         }
     }
 
-    /// <summary>Sends the records of the snapshot that the cluster lacks, and then compacts the cluster.</summary>
+    /// <summary>
+    /// Sends the key versions in etcd's snapshot that the Loom cluster lacks, and then compacts that cluster as etcd
+    /// was compacted.
+    /// </summary>
     /// <param name="deleted">The keys that etcd has deleted since an interrupted run, and whose tombstones its
     /// compaction has dropped.</param>
     private async Task CopyAsync(List<ByteString> deleted)
@@ -153,8 +162,9 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
     }
 
     /// <summary>
-    /// Adds tombstones for these keys after the last record of the revision at which the earlier run stopped, and
-    /// clears the list. The compaction drops these tombstones too.
+    /// Deletes keys that etcd has deleted since an earlier import was interrupted, and clears the list. Their
+    /// tombstones go after the last change of the revision at which that import stopped, and the compaction drops them
+    /// too.
     /// </summary>
     private async Task DeleteAsync(List<ByteString> keys)
     {

@@ -15,7 +15,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
     public SafeFileHandle Handle => file;
 
     /// <summary>
-    /// The start of the file's SHA-256, which tells this file from others. It is set by <see cref="Read"/>.
+    /// The start of the snapshot file's SHA-256, which tells this file from others. It is set by <see cref="Read"/>.
     /// </summary>
     public ulong Id { get; private set; }
 
@@ -43,7 +43,10 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
         return new(file, name);
     }
 
-    /// <summary>Checks the hash and every record, and returns the snapshot's state.</summary>
+    /// <summary>
+    /// Checks the hash of etcd's snapshot file and every key version in it, and returns its content. A file without a
+    /// hash is refused if <paramref name="needsHash"/> is true.
+    /// </summary>
     /// <exception cref="CommandException">The file is damaged, or is no snapshot of etcd.</exception>
     public EtcdSnapshot Read(bool needsHash, CommandSession session)
     {

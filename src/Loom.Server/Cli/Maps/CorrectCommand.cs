@@ -106,7 +106,10 @@ internal static class CorrectCommand
         }
     }
 
-    /// <summary>Checks new JSON as far as that is possible without the application's type.</summary>
+    /// <summary>
+    /// Checks the JSON that an operator wants to store in a record against the record's old value, as far as that is
+    /// possible without the application's type.
+    /// </summary>
     /// <returns>The bytes to store, and the properties that only the old value has.</returns>
     private static (byte[] Value, string[] Removed) JsonOf(byte[] input, ReadOnlyMemory<byte> old)
     {

@@ -15,7 +15,9 @@ internal sealed record ExportedRecord(byte[] Id, int Version, byte[] Value, Date
 /// </summary>
 internal static class ExportFile
 {
-    /// <summary>Reads the file from its start, one line at a time.</summary>
+    /// <summary>
+    /// Returns the records in a file of <c>loom map export</c>. It reads the file from its start, one line at a time.
+    /// </summary>
     /// <exception cref="CommandException">A line is broken, or the file is not whole.</exception>
     public static IEnumerable<ExportedRecord> Read(Stream file, string path)
     {
@@ -92,8 +94,8 @@ internal static class ExportFile
     }
 
     /// <summary>
-    /// Returns the value of a record's line. <c>value_base64</c> wins, because it is exact. But if the readable
-    /// <c>value</c> differs from it, this throws, so that an edit is not ignored.
+    /// Returns the record's value from one line of a map's export. <c>value_base64</c> wins, because it is exact. But
+    /// if the readable <c>value</c> differs from it, this throws, so that an edit is not ignored.
     /// </summary>
     private static byte[] ValueOf(JsonElement line)
     {

@@ -90,7 +90,10 @@ internal static class IndexCommands
         });
     }
 
-    /// <summary>Returns a text that names the first pending records of an index, and counts the others.</summary>
+    /// <summary>
+    /// Returns a text that names the first records that the application has not indexed in this index yet, and counts
+    /// the others.
+    /// </summary>
     public static string PendingText(MapState map, IndexStatus index)
     {
         string[] keys = map.PendingKeys(index);

@@ -44,7 +44,8 @@ internal sealed record RecordOutput(
 internal sealed record RecordListOutput(long Revision, bool More, long? Pending) : IJsonOutput;
 
 /// <summary>
-/// The JSON output of a change to a map: its revision, and the indexes that the application must still update.
+/// The JSON output of a command that changes a map: the revision of the change, and the indexes that the application
+/// must still update.
 /// </summary>
 internal sealed record MapChangeOutput(long Revision, IEnumerable<string>? PendingIndexes = null) : IJsonOutput;
 
@@ -54,7 +55,10 @@ internal sealed record ExportStartOutput(string ExportOf, long Revision) : IJson
 /// <summary>The last line of an export. Its count of records shows that the file is complete.</summary>
 internal sealed record ExportEndOutput(long ExportedRecords) : IJsonOutput;
 
-/// <summary>The JSON output of <c>loom map import</c>, which counts the records by outcome.</summary>
+/// <summary>
+/// The JSON output of <c>loom map import</c>, which counts the records by outcome. <c>Kept</c> counts the keys for
+/// which the map has kept another value.
+/// </summary>
 internal sealed record RecordImportOutput(long Written, long Unchanged, long Expired, long Kept) : IJsonOutput;
 
 /// <summary>Valid JSON on one line, which goes into the output as it is.</summary>

@@ -35,8 +35,8 @@ internal sealed class MapSession(CommandSession session, string name)
             );
 
     /// <summary>
-    /// Reads the record with a key that the user has written. The text may have several readings, of which exactly one
-    /// must exist.
+    /// Reads the record with a key that the user has written. The text may mean several stored keys, as <c>42</c> can
+    /// be a number or a string, and exactly one of them must exist.
     /// </summary>
     /// <exception cref="CommandException">No such record exists, or several do.</exception>
     public async Task<KeyValue> RequireRecordAsync(string key, Revision at = default)

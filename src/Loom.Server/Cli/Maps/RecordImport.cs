@@ -26,7 +26,9 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         Unchanged,
         Expired,
 
-        /// <summary>The map has another value under this key, which stays.</summary>
+        /// <summary>
+        /// The record was not imported, because the map has another value under its key, which stays.
+        /// </summary>
         Kept,
     }
 
@@ -49,8 +51,8 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     }
 
     /// <summary>
-    /// Reads the whole file without writing anything. Returns how many records it has, and whether one has a version
-    /// above 1.
+    /// Checks a whole file of <c>loom map export</c> before anything is imported. Returns how many records it has, and
+    /// whether one has a version above 1.
     /// </summary>
     private static (long Total, bool HasVersions) Check(FileStream file, string path)
     {

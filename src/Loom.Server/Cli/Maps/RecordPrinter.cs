@@ -37,7 +37,9 @@ internal sealed class RecordPrinter(MapSession map, ILoomStore store)
         );
     }
 
-    /// <summary>Prints a list. Plain lines and JSON lines are printed as they arrive.</summary>
+    /// <summary>
+    /// Prints a list of a map's records. Plain lines and JSON lines are printed as the records arrive.
+    /// </summary>
     /// <param name="records">All records that match.</param>
     /// <param name="limit">The max number of records to show. If it is null, all are shown, unless the output is a
     /// table.</param>

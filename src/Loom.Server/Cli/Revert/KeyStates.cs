@@ -1,7 +1,8 @@
 namespace Loom.Server.Cli.Revert;
 
 /// <summary>
-/// One key at the three points in time that a revert compares. A state is null if the key does not exist then.
+/// One key at the three points in time that a revert compares: before the mistake that it undoes, at the end of that
+/// mistake, and now. A state is null if the key does not exist then.
 /// </summary>
 /// <param name="Key">The key.</param>
 /// <param name="Good">The key's state before the mistake.</param>
@@ -9,12 +10,18 @@ namespace Loom.Server.Cli.Revert;
 /// <param name="Now">Its current state.</param>
 internal sealed record KeyStates(ReadOnlyMemory<byte> Key, KeyValue? Good, KeyValue? Bad, KeyValue? Now)
 {
-    /// <summary>Whether the mistake has changed the key, and it is still not as it was.</summary>
+    /// <summary>
+    /// Whether the writes that the revert undoes have changed the key, and the key still differs from its state before
+    /// them.
+    /// </summary>
     public bool Differs => !HaveOneValue(Good, Bad) && !HaveOneValue(Good, Now);
 
     public bool WasWrittenLater => Bad?.ModRevision != Now?.ModRevision;
 
-    /// <summary>Returns, in key order, all keys of a range that exist at any of the three points.</summary>
+    /// <summary>
+    /// Returns, in key order, each key of a range that exists before the mistake that a revert undoes, at the end of
+    /// that mistake, or now, with its state at each of these points.
+    /// </summary>
     public static async IAsyncEnumerable<KeyStates> ReadAsync(KeyRange range, StoreAt good, StoreAt bad, StoreAt now)
     {
         await using Cursor goodKeys = new(good.ScanAsync(range));
@@ -37,8 +44,8 @@ internal sealed record KeyStates(ReadOnlyMemory<byte> Key, KeyValue? Good, KeyVa
     public static bool Expires(KeyValue? pair) => pair is not null && pair.Lease != LeaseId.None;
 
     /// <summary>
-    /// Returns whether two states have the same value, and both or neither expire. Which lease they have does not
-    /// count, because each renewal may change it.
+    /// Returns whether two states of a key have the same value, and both or neither expire. Which lease they have does
+    /// not count, because each renewal may change it.
     /// </summary>
     private static bool HaveOneValue(KeyValue? one, KeyValue? other) =>
         one is null || other is null

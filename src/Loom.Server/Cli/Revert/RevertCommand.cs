@@ -168,8 +168,9 @@ internal sealed class RevertCommand
     }
 
     /// <summary>
-    /// Returns the range of all records of a map, or of the one record that the user has named. That record is looked
-    /// up at all three points, because it may exist at only one.
+    /// Returns the range that <c>loom revert --map</c> acts on: all records of the map, or the one record that the user
+    /// has named. That record is looked up before the mistake, after it and now, because it may exist at only one of
+    /// these points.
     /// </summary>
     private async Task<KeyRange> RecordsAsync(ParseResult parsed, CommandSession session, StoreAt[] points)
     {
@@ -239,7 +240,8 @@ internal sealed class RevertCommand
     }
 
     /// <summary>
-    /// Throws if a number in a range may go down, and the operator has not chosen with <c>--numbers</c> what to do.
+    /// Throws if reverting a range may lower a number that one of its keys holds, and the operator has not chosen with
+    /// <c>--numbers</c> what to do.
     /// </summary>
     /// <remarks>
     /// The number may be a counter of ids, and its value does not show that. An operator who names a single key knows
@@ -256,7 +258,10 @@ internal sealed class RevertCommand
         }
     }
 
-    /// <summary>Throws if the state is too near its quota for the revert's writes.</summary>
+    /// <summary>
+    /// Throws if the store's data is too near its quota for the writes of a revert, which add
+    /// <paramref name="addedBytes"/>.
+    /// </summary>
     /// <remarks>
     /// Those writes would push out the history that the revert needs. If it were then interrupted, the remaining keys
     /// would be lost for good. We require room for twice the bytes, because history is dropped before the quota is

@@ -11,7 +11,10 @@ internal enum RevertAction
     Change,
     Delete,
 
-    /// <summary>The key stays, because it was written again after the mistake, and that write may be right.</summary>
+    /// <summary>
+    /// The key is not reverted, because it was written again after the mistake that the revert undoes, and that write
+    /// may be right.
+    /// </summary>
     KeepWrittenLater,
 
     /// <summary>
@@ -21,14 +24,14 @@ internal enum RevertAction
     KeepExpiring,
 
     /// <summary>
-    /// The key stays, because it belongs to jobs or subscriptions. What those have done outside the store cannot be
-    /// reverted.
+    /// The key is not reverted, because it belongs to jobs or subscriptions. What those have done outside the store
+    /// cannot be reverted.
     /// </summary>
     KeepLoomsOwn,
 
     /// <summary>
-    /// The key stays, because its value is a number that would go down, and the operator has said that it may count
-    /// ids.
+    /// The key is not reverted, because its value is a number that would go down, and the operator has said that it may
+    /// be a counter of ids.
     /// </summary>
     KeepNumber,
 }
@@ -52,16 +55,26 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     public Dictionary<RevertAction, long> Counts { get; } =
         Enum.GetValues<RevertAction>().ToDictionary(one => one, _ => 0L);
 
-    /// <summary>The first few keys of each action, to show to the operator.</summary>
+    /// <summary>
+    /// The first few keys for each kind of thing that the revert does with a key, to show to the operator.
+    /// </summary>
     public List<(RevertAction Action, string Key)> Examples { get; } = [];
 
-    /// <summary>The first key whose value is a number that goes down, or null if there is none.</summary>
+    /// <summary>
+    /// The first key that holds a number which the revert may lower, or null if there is none. Such a number may be a
+    /// counter of ids.
+    /// </summary>
     public string? LoweredNumber { get; private set; }
 
-    /// <summary>Whether numbers that would go down stay as they are.</summary>
+    /// <summary>
+    /// Whether the revert leaves keys alone that hold a number which it would lower (<c>--numbers keep</c>).
+    /// </summary>
     public bool KeepsNumbers { get; init; }
 
-    /// <summary>Whether the range has a key at any of the three points. It has none after a mistyped name.</summary>
+    /// <summary>
+    /// Whether the reverted range has any key before the mistake, at its end, or now. It has none if the operator has
+    /// mistyped a name.
+    /// </summary>
     public bool HasSeenKeys { get; private set; }
 
     public IEnumerable<RevertedMap> Maps => maps.Values;
@@ -94,8 +107,9 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     public void Dispose() => Writes.Dispose();
 
     /// <summary>
-    /// Returns whether a key is bookkeeping of a map, which is not reverted. A map's version mark must outlive every
-    /// newer record, and its list of processes describes the present.
+    /// Returns whether a key is Loom's bookkeeping for a map, which is not reverted. The key <c>.version</c>, which
+    /// marks that the map has records of later versions, must outlive every such record. The keys under
+    /// <c>.processes</c> describe the present.
     /// </summary>
     private static bool IsBookkeeping(KeyStates key) =>
         (key.Good is null && key.Key.Span.EndsWith("/.version"u8)) || key.Key.Span.IndexOf("/.processes/"u8) >= 0;
@@ -122,8 +136,8 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
             : null;
 
     /// <summary>
-    /// Returns whether reverting the key may lower a number in it. A number that is deleted now may have grown before
-    /// its delete, unless the mistake is that one delete.
+    /// Returns whether reverting the key may lower the number that it holds. A key that is deleted now may have had a
+    /// higher number before its delete, unless that one delete is all that the revert undoes.
     /// </summary>
     private bool MayLowerNumber(KeyStates key) =>
         key.Now is null
@@ -202,7 +216,8 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     }
 
     /// <summary>
-    /// Returns the map of this name, or null if it has no indexes. Its records are then reverted like any other keys.
+    /// Returns the object that keeps the indexes of the map with this name correct during the revert, or null if the
+    /// map has no indexes. Its records are then reverted like any other keys.
     /// </summary>
     private async ValueTask<RevertedMap?> MapAsync(ReadOnlyMemory<byte> name)
     {

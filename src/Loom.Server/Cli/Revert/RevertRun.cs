@@ -14,7 +14,8 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
     private const int MaxNamedKeys = 10;
 
     /// <summary>
-    /// The max number of deferred records. Beyond it, a record whose unique value is taken is not retried.
+    /// The max number of records that the revert retries at its end, because another record had their value in a unique
+    /// index. Beyond it, such a record is not retried.
     /// </summary>
     private const int MaxDeferred = 10_000;
 
@@ -33,12 +34,12 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
 
     public List<string> ConflictKeys { get; } = [];
 
-    /// <summary>The revision of the last write, or 0 if there was none.</summary>
+    /// <summary>The revision of the last write that this revert has made, or 0 if it has made none.</summary>
     public long LastRevision { get; private set; }
 
     /// <summary>
-    /// Returns whether the writes may need several transactions, so that a failure could leave only some of them
-    /// applied.
+    /// Returns whether the writes of a revert may need several transactions, so that a failure could leave only some of
+    /// them applied.
     /// </summary>
     public static bool TakesSteps(WriteSpool writes) => writes.Count > BatchWrites || writes.AddedBytes > BatchBytes;
 
@@ -82,8 +83,8 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
     }
 
     /// <summary>
-    /// Applies a batch. If it is refused, each half is retried separately, so that one bad write does not block the
-    /// others.
+    /// Applies some writes of a revert in one transaction. If it is refused, each half is retried separately, so that
+    /// one bad write does not block the others.
     /// </summary>
     private async Task ApplyAsync(RevertWrite[] batch)
     {
@@ -115,7 +116,10 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
         }
     }
 
-    /// <summary>Tries to apply a batch in one transaction.</summary>
+    /// <summary>
+    /// Tries to apply some writes of a revert in one transaction, and returns why that was refused, or null if they
+    /// were applied.
+    /// </summary>
     /// <returns>Null if it was applied, the code 0 if a key has changed since the plan, and otherwise the code of the
     /// refusal.</returns>
     private async Task<LoomErrorCode?> TryAsync(RevertWrite[] batch)

@@ -1,6 +1,9 @@
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>One write of a revert. It is applied only if its key is still as the plan has seen it.</summary>
+/// <summary>
+/// One put or delete with which a revert brings a key back. It is applied only if the key has not changed since the
+/// revert was planned.
+/// </summary>
 /// <param name="Key">The key.</param>
 /// <param name="SeenRevision">The revision of the key's last change when the plan saw it, or 0 if the key did not
 /// exist.</param>

@@ -20,16 +20,20 @@ internal sealed class RevertedMap
     private RevertedMap(MapKeys keys, StoreAt good) => (this.keys, this.good) = (keys, good);
 
     /// <summary>
-    /// Whether the map had or has indexes. If not, its keys are plain keys that only look like those of a map.
+    /// Whether the map had indexes at the revision that is restored, or has any now. If not, its keys are plain keys
+    /// that only look like those of a map.
     /// </summary>
     public bool HasIndexes { get; private set; }
 
-    /// <summary>Whether the application must index some of the records afterwards.</summary>
+    /// <summary>
+    /// Whether the application must index some of the reverted records afterwards, because the revert cannot restore
+    /// their index entries.
+    /// </summary>
     public bool NeedsApplication { get; private set; }
 
     /// <summary>
-    /// The transaction that defines the indexes again after a delete of the whole map has dropped them. It is null if
-    /// none is needed.
+    /// The transaction with which the revert defines the map's indexes again, after a delete of the whole map has
+    /// dropped them. It is null if none is needed.
     /// </summary>
     public Transaction? Definitions { get; private set; }
 
@@ -59,7 +63,9 @@ internal sealed class RevertedMap
         return map;
     }
 
-    /// <summary>Returns the puts, each with the indexed values that its record had before the mistake.</summary>
+    /// <summary>
+    /// Returns the puts of a revert, each with the index values that its record had at the revision that is restored.
+    /// </summary>
     public async Task<IEnumerable<RevertWrite>> WithEntriesAsync(RevertWrite[] puts)
     {
         // For each record, read its list of entries, and then its pending mark in each index. A mark means that the

@@ -24,7 +24,7 @@ internal sealed class WriteSpool : IDisposable
 
     public long Count { get; private set; }
 
-    /// <summary>An upper bound on the bytes that these writes add to the state.</summary>
+    /// <summary>An upper bound on the bytes that the revert's writes add to the store's data.</summary>
     public long AddedBytes { get; private set; }
 
     public void Add(RevertWrite write)

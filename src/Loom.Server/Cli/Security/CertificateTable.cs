@@ -12,7 +12,10 @@ internal sealed record CertificateOutput(string File, string Name, string Expire
 /// <summary>Prints the certificates in a CA's folder.</summary>
 internal static class CertificateTable
 {
-    /// <summary>Prints the file, the expiry and the hosts of each certificate.</summary>
+    /// <summary>
+    /// Prints a table of the certificates in the folder of <c>loom certs</c>, with the file, the expiry and the hosts
+    /// of each.
+    /// </summary>
     /// <param name="data">The writer of the command's output.</param>
     /// <param name="path">The folder of the CA.</param>
     /// <param name="names">The members and clients to list, or null for all of them and the CAs.</param>

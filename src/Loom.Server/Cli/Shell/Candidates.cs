@@ -15,7 +15,9 @@ internal static class Candidates
     /// </summary>
     public const string Verb = "__complete";
 
-    /// <summary>Prints the completions of the last word.</summary>
+    /// <summary>
+    /// Prints the suggestions for Tab completion of the last word of a command line, one in each line.
+    /// </summary>
     /// <param name="output">The writer that gets the lines.</param>
     /// <param name="root">The root of all commands.</param>
     /// <param name="words">The words after <c>loom</c>. The last one is being typed, and may be empty.</param>
@@ -66,7 +68,10 @@ internal static class Candidates
             : [];
     }
 
-    /// <summary>Follows the words that are already typed through the tree of commands.</summary>
+    /// <summary>
+    /// Finds out, for Tab completion, which subcommand the words that are already typed have reached, and what it
+    /// expects next.
+    /// </summary>
     /// <returns>The command, its options, the option that still lacks its value, and the number of arguments so
     /// far.</returns>
     private static (Command, List<Option>, Option?, int) Walk(Command command, string[] words)

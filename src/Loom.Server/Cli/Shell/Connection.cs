@@ -61,9 +61,9 @@ internal sealed record Connection
         };
 
     /// <summary>
-    /// Fills in missing settings from a context, as <see cref="Over"/> does, but guards the context's secrets. Its key
-    /// is used only with its certificate. Its password is used only with its user, and with its endpoints and their
-    /// schemes.
+    /// Fills in missing connection settings from a saved context (<c>loom context</c>), as <see cref="Over"/> does, but
+    /// guards the context's secrets. Its private key is used only with its certificate. Its password is used only with
+    /// its user, and with its endpoints and their schemes.
     /// </summary>
     /// <exception cref="CommandException">The context's password would go to another endpoint.</exception>
     public Connection OverContext(Connection context)

@@ -10,7 +10,10 @@ namespace Loom.Server.Cli.Shell;
 /// </summary>
 internal static class ContextChoice
 {
-    /// <summary>Returns the connection settings that are in force for a command.</summary>
+    /// <summary>
+    /// Returns the connection settings that are in force for a command, from its flags, the environment variables and
+    /// the contexts that <c>loom context</c> has saved.
+    /// </summary>
     /// <param name="flags">The settings from the command line.</param>
     /// <param name="flag">The value of <c>--context</c>.</param>
     /// <param name="environment">The variables. They also say where the file of contexts is.</param>
@@ -37,7 +40,10 @@ internal static class ContextChoice
             : (given, null);
     }
 
-    /// <summary>Returns the value if it is a string that is not empty, and otherwise null.</summary>
+    /// <summary>
+    /// Returns the value of an environment variable or an option if it is a string that is not empty, and otherwise
+    /// null.
+    /// </summary>
     public static string? Text(object? value) => value is string { Length: > 0 } text ? text : null;
 
     private static Connection WithPassword(Connection connection, IDictionary environment) =>

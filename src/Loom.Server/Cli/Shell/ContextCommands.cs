@@ -179,8 +179,8 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             );
 
     /// <summary>
-    /// Returns the settings to save in a context. It checks the flags as a command would, and makes their paths
-    /// absolute.
+    /// Returns the connection settings that <c>loom context</c> saves under a name. It checks the flags as a command
+    /// would, and makes their paths absolute.
     /// </summary>
     private static Connection ToKeep(Connection flags)
     {

@@ -15,11 +15,17 @@ internal sealed class ContextFile(IDictionary environment)
     private const UnixFileMode OthersRead = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const int LockTries = 500;
 
-    /// <summary>The path of the file, or null if the variables name no home or configuration folder.</summary>
+    /// <summary>
+    /// The path of <c>contexts.json</c>, where <c>loom context</c> saves connection settings, or null if the
+    /// environment variables name no home or configuration folder.
+    /// </summary>
     public string? Location { get; } =
         Folder(environment) is { } folder ? Path.Combine(folder, "loom", "contexts.json") : null;
 
-    /// <summary>Reads the contexts. Returns an empty list if there is no file.</summary>
+    /// <summary>
+    /// Reads the named connection settings (contexts) that <c>loom context</c> has saved. Returns an empty list if
+    /// their file does not exist.
+    /// </summary>
     /// <exception cref="CommandException">The file cannot be read, is damaged, or is open to other users.</exception>
     public ContextList Read()
     {
@@ -58,7 +64,8 @@ internal sealed class ContextFile(IDictionary environment)
     }
 
     /// <summary>
-    /// Changes the file atomically. Commands that change it at the same time take turns, by a lock file.
+    /// Applies a change to the saved connection settings in <c>contexts.json</c>, and replaces that file atomically. A
+    /// lock file makes commands that change it at the same time wait for each other.
     /// </summary>
     public Task ChangeAsync(Action<ContextList> change) =>
         LocalFiles.RunAsync(async () =>
@@ -93,8 +100,8 @@ internal sealed class ContextFile(IDictionary environment)
     }
 
     /// <summary>
-    /// Opens the lock file exclusively, and retries while another command holds it. After five seconds or more, the
-    /// error of the last attempt ends the command.
+    /// Opens the lock file that guards changes of <c>contexts.json</c> exclusively, and retries while another command
+    /// holds it. After five seconds or more, the error of the last attempt ends the command.
     /// </summary>
     private static async Task<FileStream> TakeTurnAsync(string path)
     {

@@ -3,7 +3,10 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>The content of the file of contexts.</summary>
+/// <summary>
+/// The content of <c>contexts.json</c>: the connection settings that <c>loom context</c> has saved, each under a name.
+/// One such entry is a context.
+/// </summary>
 internal sealed class ContextList
 {
     public const int KnownFormat = 1;
@@ -11,13 +14,14 @@ internal sealed class ContextList
     public int Format { get; set; } = KnownFormat;
 
     /// <summary>
-    /// The name of the context that a command uses if it names neither a context nor endpoints, or null.
+    /// The name of the saved connection settings (context) that a command uses if it names neither a context nor
+    /// endpoints, or null.
     /// </summary>
     public string? Current { get; set; }
 
     public Dictionary<string, Connection> Contexts { get; set; } = [];
 
-    /// <summary>Returns the context of this name.</summary>
+    /// <summary>Returns the connection settings that <c>loom context</c> has saved under this name.</summary>
     /// <exception cref="CommandException">There is no such context.</exception>
     public Connection Find(string name) =>
         Contexts.GetValueOrDefault(name)
@@ -31,7 +35,9 @@ internal sealed class ContextList
         );
 }
 
-/// <summary>The generated serializer for the file of contexts.</summary>
+/// <summary>
+/// The generated JSON serializer for <c>contexts.json</c>, where <c>loom context</c> saves connection settings.
+/// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

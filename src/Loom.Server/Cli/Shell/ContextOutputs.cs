@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Server.Cli.Shell;
 
-/// <summary>One context in JSON output. <c>Current</c> is set only by <c>loom context list</c>.</summary>
+/// <summary>
+/// One named set of saved connection settings (a context), in JSON output. <c>Current</c> is set only by
+/// <c>loom context list</c>.
+/// </summary>
 internal sealed record ContextOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Name,
     IEnumerable<string> Endpoints,

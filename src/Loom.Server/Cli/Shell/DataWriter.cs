@@ -188,7 +188,8 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
     /// <summary>
-    /// Returns the start of a JSON object, without its closing brace: the format, and the properties of each part.
+    /// Returns the start of a JSON object for a command's output, without its closing brace. It has the property
+    /// <c>format</c>, and then the properties of each given object.
     /// </summary>
     private static string Opening(IJsonOutput[] parts) =>
         "{\"format\":1" + string.Concat(parts.Select(part => "," + JsonOf(part)[1..^1]));

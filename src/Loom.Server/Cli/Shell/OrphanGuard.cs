@@ -16,7 +16,9 @@ namespace Loom.Server.Cli.Shell;
 /// </remarks>
 internal sealed class OrphanGuard(Process process) : IDisposable
 {
-    /// <summary>The first argument of the guard's process.</summary>
+    /// <summary>
+    /// The first argument with which <c>loom lock</c> starts a second loom process as its <see cref="OrphanGuard"/>.
+    /// </summary>
     public const string Verb = "__guard";
 
     // Killing takes several rounds, because each one must kill what was started during the round before.
@@ -24,7 +26,9 @@ internal sealed class OrphanGuard(Process process) : IDisposable
 
     public int Id { get; } = process.Id;
 
-    /// <summary>Starts the guard's process.</summary>
+    /// <summary>
+    /// Starts the second loom process, which kills the user's command if <c>loom lock</c> itself is killed.
+    /// </summary>
     /// <param name="mark">The environment entry <c>NAME=value</c> by which the guard finds processes whose parent has
     /// ended.</param>
     /// <exception cref="CommandException">The process cannot be started.</exception>
@@ -48,8 +52,9 @@ internal sealed class OrphanGuard(Process process) : IDisposable
     }
 
     /// <summary>
-    /// Runs as the guard's process. It waits for the end of its input, which holds the command's process id, and then
-    /// kills the command and its descendants.
+    /// The main method of the second process that <c>loom lock</c> starts. Its input holds the process id of the user's
+    /// command, and ends if <c>loom lock</c> is killed. It waits for that end, and then kills the command and its
+    /// descendants.
     /// </summary>
     public static int Run(string mark, Stream input)
     {
@@ -95,7 +100,9 @@ internal sealed class OrphanGuard(Process process) : IDisposable
         }
     }
 
-    /// <summary>Ends the guard before its input ends, so it kills nothing.</summary>
+    /// <summary>
+    /// Kills the guard process before that can see its input end, so the guard does not kill the user's command.
+    /// </summary>
     public void Dispose()
     {
         process.Kill();

@@ -15,7 +15,9 @@ internal sealed class ProcessFamily : IDisposable
     private readonly PosixSignalRegistration? childEnds;
     private ChildProcess? command;
 
-    /// <summary>Prepares to track a command that is about to start.</summary>
+    /// <summary>
+    /// Prepares to track the processes of a user's command that is about to start, so that all of them can be stopped.
+    /// </summary>
     /// <param name="context">Says whether loom owns its process. If not, it adopts nothing and starts no guard.</param>
     /// <param name="mark">An environment entry <c>NAME=value</c> that only the command will have.</param>
     public ProcessFamily(CommandContext context, string mark)
@@ -29,7 +31,7 @@ internal sealed class ProcessFamily : IDisposable
         }
     }
 
-    /// <summary>Whether any process of the family still runs.</summary>
+    /// <summary>Whether the user's command, or any process that it has started, still runs.</summary>
     public bool Lives => !command!.Exited.IsCompleted || (adopts && Members().Exists(member => !member.HasEnded));
 
     public void Begin(ChildProcess started)

@@ -9,7 +9,7 @@ internal sealed class ProcessTable
 {
     private ProcessTable(List<Entry> all) => All = all;
 
-    /// <summary>One process in the table.</summary>
+    /// <summary>One process of this Linux machine, with its parent.</summary>
     /// <param name="Id">The process id.</param>
     /// <param name="Parent">The process id of its parent.</param>
     /// <param name="HasEnded">Whether it has ended, and only waits for its parent to take its exit code.</param>
@@ -47,7 +47,10 @@ internal sealed class ProcessTable
     public static bool HasVariable(int id, string variable) =>
         Text(id, "environ").Split('\0').Contains(variable, StringComparer.Ordinal);
 
-    /// <summary>Returns the processes that match, and all their descendants, with parents first.</summary>
+    /// <summary>
+    /// Returns the processes for which <paramref name="isRoot"/> is true, and all their descendants, with parents
+    /// first.
+    /// </summary>
     public List<Entry> Families(Func<Entry, bool> isRoot)
     {
         ILookup<int, Entry> children = All.ToLookup(entry => entry.Parent);

@@ -16,7 +16,10 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
     private string? shown;
     private long shownAt;
 
-    /// <summary>Draws the line, at most ten times a second while the step stays the same.</summary>
+    /// <summary>
+    /// Draws the progress bar on the terminal, at most ten times a second while the text of <paramref name="step"/>
+    /// stays the same.
+    /// </summary>
     /// <param name="step">What is being done.</param>
     /// <param name="share">The progress from 0 to 1, or null if it is not known.</param>
     /// <param name="detail">The text after the bar.</param>
@@ -40,11 +43,12 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
     }
 
     /// <summary>
-    /// Returns an <see cref="IProgress{T}"/> that draws this line, for work that reports its own progress.
+    /// Returns an <see cref="IProgress{T}"/> that draws the progress bar with the label <paramref name="step"/>, for
+    /// work that reports its own progress from 0 to 1.
     /// </summary>
     public IProgress<double> Of(string step) => new Step(this, step);
 
-    /// <summary>Removes the line. Call it before anything else is written to the terminal.</summary>
+    /// <summary>Erases the progress bar from the terminal. Call it before anything else is written there.</summary>
     public void Clear()
     {
         lock (gate)

@@ -54,8 +54,9 @@ internal sealed class Signals : IDisposable
     public int ExitCode => 128 + (Volatile.Read(ref received) is > 0 and int number ? number : Interrupt);
 
     /// <summary>
-    /// Starts a child, which gets the signals until it ends. A signal that arrives during the start is held back until
-    /// the start returns, because the child may already run, and expect signals, before loom knows its id.
+    /// Starts a child process, to which loom's signals are passed on until it ends. A signal that arrives during the
+    /// start is held back until the start returns, because the child may already run, and expect signals, before loom
+    /// knows its id.
     /// </summary>
     /// <exception cref="OperationCanceledException">A signal has asked for the end, so nothing was started.</exception>
     public ChildProcess Start(Func<ChildProcess> start)

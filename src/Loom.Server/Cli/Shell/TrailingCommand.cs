@@ -18,8 +18,8 @@ internal sealed class TrailingCommand(string help)
     public void AddTo(Command command) => command.Arguments.Add(words);
 
     /// <summary>
-    /// Returns loom's own arguments before the dashes, of which there must be from one to <paramref name="most"/>, and
-    /// the user's command if there is one.
+    /// Splits a command line at <c>--</c>. Returns loom's own arguments before it, of which there must be from one to
+    /// <paramref name="most"/>, and the user's command after it, if there is one.
     /// </summary>
     /// <exception cref="CommandException">There are too few or too many arguments, or the program does not
     /// exist.</exception>

@@ -57,8 +57,8 @@ internal sealed class BackupTimes
         last is not { } taken || taken > now || After(taken) <= now;
 
     /// <summary>
-    /// Returns the backoff after this many failures in a row. It starts at 10 s and doubles up to 30 min, but never
-    /// lasts beyond the next scheduled time.
+    /// Returns how long to wait before the next attempt, after this many backups in a row have failed. The backoff
+    /// starts at 10 s and doubles up to 30 min, but never lasts beyond the next scheduled time.
     /// </summary>
     public TimeSpan PauseAfter(int failures, DateTimeOffset now)
     {

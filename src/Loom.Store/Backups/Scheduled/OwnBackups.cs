@@ -85,8 +85,9 @@ internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ul
     }
 
     /// <summary>
-    /// Returns whether a file is shorter than the tested part from which it was published. A storage whose publish is
-    /// not atomic leaves such a file when the member is killed during the copy.
+    /// Returns whether a backup file is truncated, because it is shorter than its temporary file, which is still among
+    /// <paramref name="files"/>. That happens if the member is killed while a storage copies the temporary file to its
+    /// final name.
     /// </summary>
     private static bool IsCutOff(LoomBackupStorageEntry file, List<LoomBackupStorageEntry> files)
     {
