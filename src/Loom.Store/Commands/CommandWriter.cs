@@ -211,13 +211,15 @@ internal static class CommandWriter
         }
     }
 
-    private static int EstimateBytes(Command command) =>
-        command switch
+    private static int EstimateBytes(Command command)
+    {
+        if (command is PutCommand put)
         {
-            PutCommand put => put.Put.Key.Length + put.Put.Value.Length + 40 + DateBytes,
-            ImportRecords step => ImportStepCodec.EstimateBytes(step),
-            _ => 256,
-        };
+            return put.Put.Key.Length + put.Put.Value.Length + 40 + DateBytes;
+        }
+
+        return command is ImportRecords step ? ImportStepCodec.EstimateBytes(step) : 256;
+    }
 
     private static void Write(ref MessagePackWriter writer, IReadOnlyList<long> leases)
     {
