@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// The services that each kind of store has in a host. They are keyed by the name of the store's options.
+/// Turns the name of a store into the key of its services in a host, and reserves each name for one store.
 /// </summary>
 internal static class StoreServices
 {

@@ -47,8 +47,8 @@ internal sealed class DamagedRecord(RecordKey at, string place, long notedAt)
     public bool IsAwaited { get; set; }
 
     /// <summary>
-    /// Whether the disk space in which this damaged record lies is about to be reclaimed. The record must then be
-    /// appended again, without its value if there is no good copy.
+    /// Whether the disk space in which this damaged record lies is about to be reclaimed, after a wait for its repair
+    /// has run out. The record must then be appended again, without its value if there is no good copy.
     /// </summary>
     public bool MustMove { get; set; }
 

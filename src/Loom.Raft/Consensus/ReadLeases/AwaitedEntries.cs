@@ -12,6 +12,8 @@ internal sealed class AwaitedEntries(CoreState state)
     /// <summary>
     /// The indexes of the entries that must reach each holder of a read lease, and that some holder still lacks,
     /// ascending. None of them is committed, so the limit on uncommitted entries bounds the list (rule P5).
+    /// The list is used only if the leases cover some prefixes. If they cover all keys, every entry must reach the
+    /// holders, and the list stays empty.
     /// </summary>
     private readonly List<long> indexes = [];
 
