@@ -98,7 +98,7 @@ internal sealed record RootReport
     /// </summary>
     public bool ApplyLacksValue { get; set; }
 
-    /// <summary>Whether the member does not know the cluster's agreed date, so that its job workers wait.</summary>
+    /// <summary>Whether the member does not know the cluster's agreed date, so that timed work on it waits.</summary>
     public bool LacksDate { get; set; }
 
     /// <summary>The clocks of the observers that this member feeds, for those that are furthest off.</summary>

@@ -161,6 +161,6 @@ public sealed partial class WordsTests
     )]
     private static partial Regex CommentedLine();
 
-    [GeneratedRegex(@"(^|/)(bin|obj|node_modules)/")]
+    [GeneratedRegex(@"^artifacts/|(^|/)(bin|obj|node_modules)/")]
     private static partial Regex BuildOutput();
 }
