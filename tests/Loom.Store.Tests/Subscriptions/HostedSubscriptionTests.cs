@@ -40,7 +40,10 @@ internal sealed class HostedSubscriptionTests
             .Services.GetServices<IHostedService>()
             .OfType<BackgroundService>()
             .Select(one => one.ExecuteTask!);
-        Task ended = await Task.WhenAny(services).WaitAsync(Wait.Timeout);
+
+        // Another service may end first, and without an error.
+        await Wait.UntilAsync(() => services.Any(service => service.IsFaulted));
+        Task ended = services.First(service => service.IsFaulted);
         await Assert.ThatAsync(
             () => ended,
             Throws.InvalidOperationException.With.Message.Contains("a name of its own")
