@@ -85,7 +85,7 @@ internal sealed class ChannelQueue(long maxBytes)
     public static int SizeOf(object message) =>
         message switch
         {
-            Message consensus => MessageCodec.MaxSizeOf(consensus),
+            Message consensus => MessageCodec.SizeOf(consensus),
             ForwardMessage forward => ForwardCodec.SizeOf(forward),
             _ => throw new ArgumentException("not a message of a channel", nameof(message)),
         };

@@ -11,10 +11,10 @@ internal static class EntryListCodec
 {
     private const int HeadSize = 8 + 1 + 8 + 4;
 
-    /// <summary>Returns the bytes that these entries take, without the count before them.</summary>
+    /// <summary>Returns the bytes that these entries take, including their count.</summary>
     public static int SizeOf(IReadOnlyList<Entry> entries)
     {
-        int size = 0;
+        int size = sizeof(uint);
         for (int i = 0; i < entries.Count; i++)
         {
             size += HeadSize + entries[i].Body.Length;

@@ -15,8 +15,11 @@ namespace Loom.Raft.Transport;
 /// </remarks>
 internal static class MessageCodec
 {
-    /// <summary>The size of the largest message without entries, a periodic heartbeat.</summary>
-    private const int MaxFixedSize = 1 + (3 * 8) + (7 * 8) + 1 + (2 * 8);
+    private const int NumberSize = 8;
+    private const int BoolSize = 1;
+
+    /// <summary>The bytes that every message starts with: its kind, its sender, its receiver and its term.</summary>
+    private const int HeadSize = 1 + (3 * NumberSize);
 
     /// <summary>
     /// The first byte of a message. Never renumber, because members of two versions talk during an upgrade.
@@ -44,11 +47,23 @@ internal static class MessageCodec
         ReadLeaseRelease = 19,
     }
 
-    /// <summary>
-    /// Returns an upper bound of the encoded size in bytes, which a channel counts against its queue limit (rule P5).
-    /// </summary>
-    public static int MaxSizeOf(Message message) =>
-        message is AppendRequest append ? MaxFixedSize + EntryListCodec.SizeOf(append.Entries) : MaxFixedSize;
+    /// <summary>Returns the encoded size in bytes, which a channel counts against its queue limit (rule P5).</summary>
+    public static int SizeOf(Message message) =>
+        HeadSize
+        + message switch
+        {
+            AppendRequest append => (6 * NumberSize) + EntryListCodec.SizeOf(append.Entries),
+            Heartbeat heartbeat => ((heartbeat.Plan is null ? 7 : 9) * NumberSize) + BoolSize,
+            HeartbeatResponse response => ((response.Report is null ? 3 : 5) * NumberSize) + (2 * BoolSize),
+            AppendRefused or ReadLeaseGrant => 4 * NumberSize,
+            PreVoteRequest or SnapshotNeeded or StateReport or ReadIndexResponse or ReadLeaseRequest => 3 * NumberSize,
+            VoteRequest or VoteResponse => (2 * NumberSize) + BoolSize,
+            AppendAccepted or ReadIndexRequest or ReadLeaseReceipt or ReadLeaseRelease => 2 * NumberSize,
+            ReadLeaseRecall => NumberSize,
+            PreVoteResponse => BoolSize,
+            TimeoutNow => 0,
+            _ => throw NoEncoding(message),
+        };
 
     public static void Encode(WireWriter writer, Message message)
     {

@@ -57,11 +57,7 @@ public sealed class CodecTests
             {
                 byte[] bytes = Encoded(message);
                 Message read = MessageCodec.Decode(bytes);
-                Assert.That(
-                    bytes,
-                    Has.Length.InRange(MessageCodec.MaxSizeOf(message) - 73, MessageCodec.MaxSizeOf(message)),
-                    "the queue counts what is sent, and at most the 73 bytes by which the fixed parts differ"
-                );
+                Assert.That(bytes, Has.Length.EqualTo(MessageCodec.SizeOf(message)), "the queue counts what is sent");
                 Assert.That(Describe(read), Is.EqualTo(Describe(message)));
             },
             iter: 2000
