@@ -153,12 +153,4 @@ internal sealed class EmbeddingSampleTests
     public sealed record Item(string Name, int Count);
 
     private sealed record Mail(string To);
-
-    public sealed class Items : LoomMap<int, Item>
-    {
-        public Items(ILoomStore store)
-            : base(store, "items") => ByName = AddIndex("name", item => item.Name, unique: true);
-
-        public LoomIndex<string, int, Item> ByName { get; }
-    }
 }

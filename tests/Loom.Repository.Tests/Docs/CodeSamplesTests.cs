@@ -32,6 +32,17 @@ public sealed partial class CodeSamplesTests
     [Test]
     public void Each_marked_part_of_the_sources_is_on_a_page() => Assert.That(Unmatched(InSources, InPages), Is.Empty);
 
+    [TestCase("docs/embed/records.md")]
+    [TestCase("docs/embed/indexes.md")]
+    [TestCase("docs/embed/transactions.md")]
+    [TestCase("docs/embed/changing-types.md")]
+    [TestCase("docs/reference/records.md")]
+    public void Each_block_of_code_on_a_page_about_records_is_a_sample(string page)
+    {
+        int blocks = File.ReadAllText(Path.Combine(TestRun.Repository, page)).Split("```csharp").Length - 1;
+        Assert.That(InPages.Count(sample => sample.File == page), Is.EqualTo(blocks));
+    }
+
     private static IEnumerable<string> Unmatched(Sample[] samples, Sample[] others) =>
         samples
             .Where(sample => !others.Any(other => other.Name == sample.Name && other.Code == sample.Code))
