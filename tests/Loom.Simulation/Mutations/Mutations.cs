@@ -6,15 +6,18 @@ namespace Loom.Simulation;
 /// </summary>
 internal static class Mutations
 {
+    // A test with real threads needs its mutation in all of them. The script run-unit-tests sets this variable.
+    private static readonly string? ActiveInProcess = Environment.GetEnvironmentVariable("LOOM_MUTATION");
+
     [ThreadStatic]
     private static string? active;
 
     /// <summary>The name of the mutation that is on in this thread, or null if the thread runs the correct code.</summary>
     public static string? Active
     {
-        get => active;
+        get => active ?? ActiveInProcess;
         set => active = value;
     }
 
-    public static bool On(string name) => string.Equals(active, name, StringComparison.Ordinal);
+    public static bool On(string name) => string.Equals(Active, name, StringComparison.Ordinal);
 }
