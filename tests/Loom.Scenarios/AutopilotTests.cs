@@ -13,7 +13,6 @@ namespace Loom.Scenarios;
 /// before. The waits are ten times shorter than usual. AutopilotTests of Loom.Raft shows the rule with members in one
 /// process.
 /// </summary>
-[NonParallelizable]
 public sealed class AutopilotTests
 {
     [Test]

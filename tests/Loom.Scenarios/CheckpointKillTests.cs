@@ -12,7 +12,6 @@ namespace Loom.Scenarios;
 /// of what was under way either. By default the test ends when a kill has struck inside of a checkpoint;
 /// LOOM_ROUNDS=50: fifty kills.
 /// </summary>
-[NonParallelizable]
 public sealed class CheckpointKillTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);

@@ -10,7 +10,6 @@ namespace Loom.Scenarios;
 /// Afterwards every acknowledged write must be present on every replica, and the history linearizable. By default
 /// the datacenter is lost, once; LOOM_ROUNDS=3 runs each fault three times on the same cluster.
 /// </summary>
-[NonParallelizable]
 public sealed class DatacenterLossTests
 {
     [Test]

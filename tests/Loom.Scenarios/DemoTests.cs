@@ -7,7 +7,7 @@ using NUnit.Framework;
 namespace Loom.Scenarios;
 
 /// <summary>The README's first command, as a user runs it.</summary>
-[TestFixture, NonParallelizable]
+[TestFixture]
 internal sealed class DemoTests
 {
     [Test]

@@ -11,7 +11,6 @@ namespace Loom.Scenarios;
 /// A lock in three real processes, each with a voter in it, and what they write while they hold it, seen by a standby
 /// in the test's process. The rule: once a later holder has written, no earlier one does.
 /// </summary>
-[NonParallelizable]
 public sealed class FencingTests
 {
     /// <summary>Writes that must be seen of a holder before something is done to it.</summary>

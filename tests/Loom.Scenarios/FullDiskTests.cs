@@ -18,7 +18,6 @@ namespace Loom.Scenarios;
 /// there, on every member.
 /// The tests of this name of Loom.Raft and Loom.Store show the rule in one process.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class FullDiskTests
 {

@@ -10,7 +10,6 @@ namespace Loom.Scenarios;
 /// uses it (tests/interop/clientv3, which etcd passes as well). Built with Debian's golang-go and
 /// golang-etcd-server-dev; skipped without them, a failure without them under LOOM_REQUIRE_INTEROP=1.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class GoClientTests
 {

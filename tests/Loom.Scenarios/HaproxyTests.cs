@@ -12,7 +12,6 @@ namespace Loom.Scenarios;
 /// through them. The datacenter's members die; traffic moves to the others, no acknowledged write is lost, reads see
 /// it, a watch goes on without a gap; the members come back, and traffic with them.
 /// </summary>
-[NonParallelizable]
 public sealed class HaproxyTests
 {
     private const string Home = "east";

@@ -13,7 +13,6 @@ namespace Loom.Scenarios;
 /// none gets its whole time again.
 /// The tests read the time that the lease has left, so a slow machine does not fail them.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class LeaseTests
 {

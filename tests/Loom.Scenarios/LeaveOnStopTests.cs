@@ -10,7 +10,6 @@ namespace Loom.Scenarios;
 /// E14 with real processes under load: all three voters get SIGTERM at once, twice, and no write is lost. The autopilot is
 /// off, so only the members that stop can have moved the votes.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class LeaveOnStopTests
 {

@@ -14,7 +14,6 @@ namespace Loom.Scenarios;
 /// must be there, and the history linearizable.
 /// RejoinTests of Loom.Raft shows the rule with members in one process.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class LostDirectoryTests
 {

@@ -12,7 +12,6 @@ namespace Loom.Scenarios;
 /// write. All members show the new addresses, and no acknowledged write is lost.
 /// MovedMembersTests of Loom.Raft shows the rule with members in one process.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class MovedMembersTests
 {

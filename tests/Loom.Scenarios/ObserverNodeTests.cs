@@ -7,7 +7,6 @@ using NUnit.Framework;
 namespace Loom.Scenarios;
 
 /// <summary>Goal: <c>loom serve --observer</c> serves etcdctl as a member does, outlives its source, and leaves nothing.</summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class ObserverNodeTests
 {

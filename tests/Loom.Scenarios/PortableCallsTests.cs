@@ -11,7 +11,6 @@ namespace Loom.Scenarios;
 /// Real processes in which every call that only Linux has would throw: they go the ways that they go on Windows
 /// (docs/embed/windows-and-macos.md).
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class PortableCallsTests
 {

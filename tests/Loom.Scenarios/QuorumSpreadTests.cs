@@ -11,7 +11,6 @@ namespace Loom.Scenarios;
 /// Goal: with a voter and a standby in each of three datacenters, no datacenter ever acknowledges a write alone (E10).
 /// Method: six real processes. Only the delays of the autopilot are shorter than by default.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class QuorumSpreadTests
 {

@@ -8,7 +8,6 @@ using NUnit.Framework;
 namespace Loom.Scenarios;
 
 /// <summary>Scheduled, encrypted backups of real processes: killed, cut off, on a full disk, and restored.</summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class ScheduledBackupTests
 {

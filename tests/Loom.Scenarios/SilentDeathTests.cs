@@ -11,7 +11,6 @@ namespace Loom.Scenarios;
 /// Goal: a datacenter dies in silence, and callers elsewhere see no error. Method: its processes are stopped by a signal,
 /// so no connection is reset. `bench failover` measures the times.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class SilentDeathTests
 {

@@ -14,7 +14,6 @@ namespace Loom.Scenarios;
 /// A rolling upgrade to an invented next level, while a client writes (0030). All members are upgraded, and one goes
 /// back on its directory. The level rises only by the command that the status advises. No write fails.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class UpgradeTests
 {

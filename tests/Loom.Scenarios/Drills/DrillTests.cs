@@ -8,7 +8,7 @@ namespace Loom.Scenarios.Drills;
 /// Disasters on real processes, with a fleet under load. An <see cref="Operator"/> does only what Loom advises, until the
 /// doctor is content. Then all is audited. LOOM_DRILLS=FIRST-LAST runs other seeds.
 /// </summary>
-[Parallelizable(ParallelScope.Children)]
+[Parallelizable(ParallelScope.All)]
 [Category(Tier.Slow)]
 public sealed class DrillTests
 {

@@ -7,7 +7,6 @@ using NUnit.Framework;
 namespace Loom.Scenarios.Helm;
 
 /// <summary>Goal: helm and a real API server accept the chart, and Kubernetes' own controllers can make its pods.</summary>
-[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class ChartObjectsTests
 {

@@ -11,7 +11,6 @@ namespace Loom.Scenarios.Histories;
 /// Goal: observers and clients follow the cluster that takes the place of theirs, and nothing of the old history goes on
 /// in it (H1 to H3). Method: the same stores live through each disaster, and get no command.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class FollowingTests
 {

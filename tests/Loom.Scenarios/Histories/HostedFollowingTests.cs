@@ -14,7 +14,6 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.Scenarios.Histories;
 
 /// <summary>Goal: what runs on a store begins anew after a restore, in an application and in the node (H3).</summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class HostedFollowingTests
 {

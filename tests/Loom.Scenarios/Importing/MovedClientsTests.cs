@@ -13,7 +13,6 @@ namespace Loom.Scenarios.Importing;
 /// Goal: programs that run on etcd are moved under load, without a restart. Method: they know only HAProxy, whose
 /// health checks follow the switch.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class MovedClientsTests
 {

@@ -8,7 +8,6 @@ using static Loom.Scenarios.Kubernetes.KubeApiServer;
 namespace Loom.Scenarios.Kubernetes;
 
 /// <summary>The parts of Kubernetes on Loom that need a store or an API server with other flags.</summary>
-[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class KubernetesSetupTests
 {

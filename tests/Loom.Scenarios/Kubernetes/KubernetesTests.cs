@@ -15,7 +15,6 @@ namespace Loom.Scenarios.Kubernetes;
 /// members. In the middle of each test, the leader's datacenter dies. Secrets have no cache in the API server, so their
 /// lists and watches are the store's own.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class KubernetesTests
 {

@@ -12,7 +12,6 @@ namespace Loom.Scenarios.Patroni;
 /// does not notice; the primary's machine dies and the replica takes over; the dead one comes back and follows; an
 /// operator switches over. Every row that was acknowledged is there in the end.
 /// </summary>
-[NonParallelizable]
 public sealed class PatroniTests
 {
     private readonly List<int> acknowledged = [];

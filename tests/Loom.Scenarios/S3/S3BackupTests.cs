@@ -18,7 +18,6 @@ using NUnit.Framework;
 namespace Loom.Scenarios.S3;
 
 /// <summary>Backups of real processes on a real S3 server: kept, restored, cut off, and with a server that hangs.</summary>
-[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class S3BackupTests
 {

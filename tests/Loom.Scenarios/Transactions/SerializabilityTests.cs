@@ -9,7 +9,6 @@ namespace Loom.Scenarios.Transactions;
 /// X1 to X5 in three real processes, each with a voter and six callers. A standby in the test's process reads the
 /// history. The seeded faults show that the workload meets each anomaly, and that the checker finds it.
 /// </summary>
-[NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class SerializabilityTests
 {

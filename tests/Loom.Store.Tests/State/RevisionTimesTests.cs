@@ -34,13 +34,13 @@ internal sealed class RevisionTimesTests
         Assert.That(gone!.Message, Does.Contain($"It begins at {first.AddHours(2).UtcDateTime:s}Z"));
     }
 
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task With_default_settings_a_year_of_keys_that_come_and_go_keeps_a_day_through_daily_restarts()
+    [TestCase(35, Category = Tier.Slow)]
+    [TestCase(365, Category = Tier.Full)]
+    public async Task By_default_keys_that_come_and_go_keep_a_day_of_history_through_daily_restarts(int days)
     {
         await using LoomTestCluster test = new();
         string[] datacenters = ["east", "west", "south"];
-        for (int day = 0; day < 365; day++)
+        for (int day = 0; day < days; day++)
         {
             for (int session = 0; session < 2; session++)
             {
