@@ -66,7 +66,10 @@ internal sealed partial class JobKindTests
 
         Assert.That(
             () => vms.EnqueueAsync(new DeleteVm("a")),
-            Throws.ArgumentException.With.Message.Contain("no handler in the queue vms for the kind 'vm.delete'")
+            Throws
+                .ArgumentException.With.Message.Contain("no handler")
+                .And.Message.Contains("queue vms")
+                .And.Message.Contains("'vm.delete'")
         );
         Assert.That(() => vms.EnqueueManyAsync([new DeleteVm("a")]), Throws.ArgumentException);
         Assert.That(Keys(test.Store), Is.Empty);
@@ -158,7 +161,7 @@ internal sealed partial class JobKindTests
         JobContext job = await worker.NextAsync();
         Assert.That(
             job.GetPayload<DeleteVm>,
-            Throws.InstanceOf<LoomException>().With.Message.Contain("is of the kind 'vm.create'")
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("'vm.create'")
         );
     }
 

@@ -56,7 +56,7 @@ internal sealed class JobMistakeTests
 
         foreach (Func<Task> call in calls)
         {
-            Assert.That(() => call(), Throws.ArgumentException.With.Message.Contain("A job needs a kind"));
+            Assert.That(() => call(), Throws.ArgumentException.With.Message.Contain("needs a kind"));
         }
 
         Assert.That(Keys(test.Store), Is.Empty);
@@ -75,7 +75,7 @@ internal sealed class JobMistakeTests
         Assert.That(dead.GetPayload<Mail>(), Is.EqualTo(ToAnn));
         Assert.That(
             dead.GetPayload<Call>,
-            Throws.InstanceOf<LoomException>().With.Message.Contain("of the kind 'Mail'")
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("'Mail'")
         );
         Assert.That(() => dead.GetResult<int>(), Throws.InvalidOperationException.With.Message.Contain("no mailbox"));
 

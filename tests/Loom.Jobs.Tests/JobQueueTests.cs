@@ -254,7 +254,7 @@ internal sealed class JobQueueTests
 
         Assert.That(
             async () => await jobs.ScheduleAsync("s", "@daily", new Tick(), new() { TimeZone = "Mars/Olympus" }),
-            Throws.ArgumentException.With.Message.Contains("time zone")
+            Throws.ArgumentException.With.Property(nameof(ArgumentException.ParamName)).EqualTo("zone")
         );
         Assert.That(Keys(test.Store), Is.Empty);
     }

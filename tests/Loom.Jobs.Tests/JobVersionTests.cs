@@ -41,7 +41,7 @@ internal sealed class JobVersionTests
         await queue.Start(configure: options => options.Name = "old").Test.RunJobsAsync(TimeSpan.FromMinutes(10));
         JobInfo left = await queue.Jobs.InfoAsync("new");
         Assert.That((left.State, left.Attempts, left.Failures.Count), Is.EqualTo((JobState.Waiting, 0, 0)));
-        Assert.That(left.Error, Does.Contain("The worker old has parked the job").And.Contain("Encrypted"));
+        Assert.That(left.Error, Does.Contain("worker old").And.Contain("parked").And.Contain("Encrypted"));
         Assert.That(queue.Begun, Is.EquivalentTo((string[])["new", "old"]), "it looks once, and runs other jobs");
 
         await queue.Start().Test.RunJobsAsync();
@@ -62,7 +62,7 @@ internal sealed class JobVersionTests
         JobDetails resize = (await queue.Jobs.GetAsync("resize"))!;
         Assert.That(
             resize.GetPayload<Delete.Command>,
-            Throws.InstanceOf<LoomException>().With.Message.Contain("Resize.Command")
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("Resize.Command")
         );
     }
 

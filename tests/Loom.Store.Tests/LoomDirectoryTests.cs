@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text;
+using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -82,21 +83,21 @@ internal sealed class LoomDirectoryTests
         await using LoomStore store = await OpenAsync();
         LoomException refusal = Assert.Throws<LoomException>(() => LoomDirectory.Verify(data))!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.CannotOpen));
-        Assert.That(refusal.Message, Does.Contain("already in use by another process"));
+        Assert.That(refusal.InnerException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
     }
 
     [Test]
     public void What_is_no_data_directory_is_refused()
     {
         Assert.That(
-            Assert.Throws<LoomException>(() => LoomDirectory.Verify(data))!.Message,
-            Does.Contain("There is no directory")
+            Assert.Throws<LoomException>(() => LoomDirectory.Verify(data)),
+            ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains("no directory")
         );
         Directory.CreateDirectory(data);
         File.WriteAllText(Path.Combine(data, "letter"), "Dear");
         Assert.That(
-            Assert.Throws<LoomException>(() => LoomDirectory.Verify(data))!.Message,
-            Does.Contain("is no data directory")
+            Assert.Throws<LoomException>(() => LoomDirectory.Verify(data)),
+            ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains("no data directory")
         );
         Assert.That(Directory.EnumerateFileSystemEntries(data).Count(), Is.EqualTo(1));
     }
@@ -194,7 +195,7 @@ internal sealed class LoomDirectoryTests
             refusal,
             Has.Property("Code")
                 .EqualTo(LoomErrorCode.Corruption)
-                .And.Message.Contains("holds no checkpoint")
+                .And.Message.Contains("no checkpoint")
                 .And.Message.Contains("Nothing was changed")
         );
     }

@@ -119,10 +119,10 @@ internal sealed class LoomRecoveryTests
     {
         await using LoomStore store = await OpenAsync(data);
         LoomException refusal = Assert.Throws<LoomException>(() => LoomRecovery.Examine(data))!;
-        Assert.That(refusal.Message, Does.Contain("already in use by another process"));
+        Assert.That(refusal.InnerException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
         Assert.That(
-            (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, At(made))))!.Message,
-            Does.Contain("already in use by another process")
+            (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, At(made))))!.InnerException,
+            Has.Property(nameof(RaftException.IsDirectoryInUse)).True
         );
     }
 
@@ -363,7 +363,7 @@ internal sealed class LoomRecoveryTests
             LoomException refused = (
                 await Assert.ThrowsAsync<LoomException>(() => LoomRecovery.RecoverAsync(plan, file, At(made)))
             )!;
-            Assert.That(refused.Message, Does.Contain(why));
+            Assert.That(refused, ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains(why));
             Assert.That(Path.Exists(made) || Path.Exists(file), Is.False);
         }
 
@@ -388,7 +388,7 @@ internal sealed class LoomRecoveryTests
         LoomException refused = (
             await Assert.ThrowsAsync<LoomException>(() => LoomRecovery.RecoverAsync(plan, file, At(made)))
         )!;
-        Assert.That(refused.Message, Does.Contain("does not hold what was examined"));
+        Assert.That(refused, ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains("was examined"));
     }
 
     [Test]
@@ -405,7 +405,7 @@ internal sealed class LoomRecoveryTests
             LoomException refused = (
                 await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, backup, At(target)))
             )!;
-            Assert.That(refused.Message, Does.Contain("which must stay as it is"));
+            Assert.That(refused, ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains("must stay"));
         }
 
         Assert.That(Path.Exists(inside), Is.False);
@@ -417,7 +417,10 @@ internal sealed class LoomRecoveryTests
         LoomException refused = Assert.Throws<LoomException>(() =>
             LoomRecoveryPlan.Of([Of("a"), Of("b") with { ClusterId = 8 }])
         )!;
-        Assert.That(refused.Message, Does.Contain("/a is of cluster 7, and /b is of cluster 8"));
+        Assert.That(
+            refused,
+            ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains("/a is of cluster 7, and /b is of cluster 8")
+        );
     }
 
     /// <summary>Of a cluster of four voters.</summary>

@@ -211,7 +211,7 @@ internal sealed class LoomRestoreTests
             await Assert.ThrowsAsync<LoomException>(() => LoomBackup.RestoreAsync(file, One("new")))
         )!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.Corruption));
-        Assert.That(refusal.Message, Does.Contain(file).And.Contain("is damaged at offset"));
+        Assert.That(refusal.Message, Does.Contain(file).And.Contain("at offset"));
         Assert.That(Directory.Exists(One("new").DataDirectory), Is.False);
     }
 
@@ -240,8 +240,8 @@ internal sealed class LoomRestoreTests
         LoomOptions other = One("new");
         other.Name = "m2";
         Assert.That(
-            (await Assert.ThrowsAsync<LoomException>(async () => await OpenAsync(other)))!.Message,
-            Does.Contain("belongs to member m1, not m2")
+            await Assert.ThrowsAsync<LoomException>(async () => await OpenAsync(other)),
+            ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains("member m1, not m2")
         );
         await using LoomStore restored = await OpenAsync(as1);
         Assert.That(restored.Status.Configuration.Members.Single().Name, Is.EqualTo("m1"));

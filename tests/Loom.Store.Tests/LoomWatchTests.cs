@@ -186,7 +186,7 @@ internal sealed class LoomWatchTests
         other.Complete();
         machine.Switch(other);
         LoomException end = (await Assert.ThrowsAsync<WatchCompactedException>(async () => await watch))!;
-        Assert.That((end.Code, end.Message), Is.EqualTo((LoomErrorCode.NewEpoch, end.Message)));
+        Assert.That(end.Code, Is.EqualTo(LoomErrorCode.NewEpoch));
         Assert.That(
             end.Message,
             Does.EndWith("Read the keys again, and watch from the revision after that of the response.")

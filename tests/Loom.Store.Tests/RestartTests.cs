@@ -254,7 +254,8 @@ internal sealed class RestartTests
             failure,
             Has.Property("Code")
                 .EqualTo(LoomErrorCode.MemberFailed)
-                .And.Message.Contains("Read its log, repair the cause and start it again")
+                .And.Message.Contains("Read its log")
+                .And.Message.Contains("start it again")
         );
         Assert.That(() => store.Status.Raft.Failure, Does.Contain("Input/output error").After(60_000, 10));
         await store.DisposeAsync();

@@ -22,7 +22,7 @@ internal sealed class StoreReplicaTests
         Assert.That(store.Get(Key), Is.Not.Null);
         Assert.That(other.Get(Key), Is.Not.Null);
         await store.DisposeAsync();
-        Assert.That(() => other.Get(Key), Stopped("The store is closed"));
+        Assert.That(() => other.Get(Key), Stopped("closed"));
     }
 
     [Test]

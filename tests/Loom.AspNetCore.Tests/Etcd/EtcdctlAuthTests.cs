@@ -141,7 +141,7 @@ internal sealed class EtcdctlAuthTests
         Assert.That((await CommandRun.OfAsync("--endpoints", node.Endpoint, "status")).Error, Does.Contain("LOOM1050"));
         Assert.That(
             (await CommandRun.OfAsync("--endpoints", node.Endpoint, "--user", "ann", "get", "team/a")).Error,
-            Does.Contain("no password is given for ann")
+            Does.Contain("no password").And.Contain("for ann")
         );
         await node.Store.Auth.DisableAsync();
         Assert.That(

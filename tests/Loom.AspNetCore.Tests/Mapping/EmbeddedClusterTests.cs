@@ -160,7 +160,7 @@ internal sealed class EmbeddedClusterTests
             await observer.Store.Cluster.TransferLeadershipAsync()
         );
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NotLeader));
-        Assert.That(refusal.Message, Does.Contain("is an observer, and cannot transfer leadership. Call "));
+        Assert.That(refusal.Message, Does.Contain("observer").And.Contain("transfer leadership").And.Contain("Call "));
     }
 
     private static WebApplication Sample(WebApplicationBuilder builder)

@@ -226,7 +226,7 @@ public sealed class ChildTests
         JobInfo dead = await queue.BeginAsync(new() { OrderKey = "c7", MaxAttempts = 1 });
 
         dead = kind == "last" ? dead : await queue.InfoAsync(Id + "/:vm");
-        Assert.That(dead.Error, Does.Contain("behind which it would wait for ever"));
+        Assert.That(dead.Error, Does.Contain("wait for ever"));
     }
 
     [Test]

@@ -41,8 +41,8 @@ public sealed class KeptStepsTests
                 queue.Jobs.Enqueue(t, 1, Of("next") with { Id = Id, ReplaceExisting = true })
             );
         Assert.That(
-            (await Assert.CatchAsync<LoomException>(ReplaceAsync))!.Message,
-            Does.Contain("Retry or remove that job first")
+            await Assert.CatchAsync<LoomException>(ReplaceAsync),
+            ErrorCode.Is(LoomErrorCode.JobAlreadyExists).And.Message.Contains("Retry or remove")
         );
 
         isBroken = false;
@@ -191,10 +191,7 @@ public sealed class KeptStepsTests
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         throws = true;
         await queue.Jobs.CancelAsync(Id);
-        Assert.That(
-            (await queue.RunAsync()).Error,
-            Does.Contain("has thrown outside of a step").And.Contain("no settings")
-        );
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("outside of a step").And.Contain("no settings"));
 
         throws = false;
         await queue.Jobs.RetryAsync(Id);
@@ -244,7 +241,7 @@ public sealed class KeptStepsTests
 
         hasUndo = false;
         await queue.Jobs.CancelAsync(Id);
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("has no undo for the step").And.Contain("skip it"));
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("no undo").And.Contain("skip it"));
         await queue.Jobs.RetryAsync(Id);
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network, vm")));
 

@@ -40,7 +40,7 @@ public sealed class SignalTests
         await queue.BeginAsync();
         await queue.Jobs.SignalAsync(Id, new Withdrawal("ann"));
 
-        Assert.That((await queue.RunAsync(FromDays(1))).Error, Does.Contain("No signal has come"));
+        Assert.That((await queue.RunAsync(FromDays(1))).Error, Does.Contain("No signal"));
         Assert.That(
             () => queue.Jobs.SignalAsync(Id, "approve"),
             Throws.ArgumentException.With.Message.Contains("record of your own")

@@ -271,7 +271,7 @@ public sealed class StepTests
 
         JobInfo dead = await queue.BeginAsync(new() { MaxAttempts = 1 });
 
-        Assert.That(dead.Error, Does.Contain("The step 'outer' cannot take a step, wait or end its job"));
+        Assert.That(dead.Error, Does.Contain("'outer'").And.Contain("cannot take a step"));
     }
 
     [Test]

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.Threading.Timeout;
 using static System.TimeSpan;
@@ -67,7 +68,7 @@ public sealed class UnreadSignalTests
         await queue.Jobs.RetryAsync(Id);
         await queue.RunAsync();
 
-        Assert.That(refusal!.Message, Does.Contain("Retry it"));
+        Assert.That(refusal, ErrorCode.Is(LoomErrorCode.SignalRefused).And.Message.Contains("Retry it"));
         Assert.That(queue.Notes, Is.EqualTo("1, 2"));
     }
 

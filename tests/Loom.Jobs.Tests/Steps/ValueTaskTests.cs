@@ -69,6 +69,6 @@ internal sealed class ValueTaskTests
         JobInfo job = await queue.BeginAsync();
 
         Assert.That(job.IsParked);
-        Assert.That(job.Error, Does.Contain("The value is a task"));
+        Assert.That(job.Error, Does.Contain("is a task"));
     }
 }

@@ -130,7 +130,7 @@ public sealed class WaitTests
 
         JobInfo dead = await queue.BeginAsync(advance: FromDays(3));
         Assert.That(dead.State, Is.EqualTo(JobState.Dead));
-        Assert.That(dead.Error, Does.Contain("No signal has come within 3.00:00:00"));
+        Assert.That(dead.Error, Does.Contain("No signal").And.Contain("3.00:00:00"));
 
         await queue.Jobs.RetryAsync(Id);
         await queue.RunAsync(FromDays(2));

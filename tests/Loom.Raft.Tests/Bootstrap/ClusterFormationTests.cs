@@ -1,6 +1,7 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
 using Loom.Raft.Transport;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Bootstrap;
@@ -386,7 +387,7 @@ public sealed class ClusterFormationTests
                         InitialCluster = Three,
                     }
                 ),
-            Throws.InstanceOf<RaftException>().With.Message.Contains(says)
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains(says)
         );
 
     private static (FormingMember East, FormingMember West, FormingMember South) Formed()

@@ -5,6 +5,7 @@ using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Bootstrap;
@@ -103,7 +104,13 @@ internal sealed class RestorationTests
         try
         {
             RaftException refusal = Assert.Throws<RaftException>(() => Open(killed))!;
-            Assert.That(refusal.Message, Does.Contain("did not finish").And.Contain("restore it again"));
+            Assert.That(
+                refusal,
+                ErrorCode
+                    .Is(RaftErrorCode.CannotOpen)
+                    .And.Message.Contains("did not finish")
+                    .And.Message.Contains("restore it again")
+            );
             Assert.That(RaftRestoration.IsFree(killed), Is.False);
         }
         finally
@@ -135,13 +142,13 @@ internal sealed class RestorationTests
     {
         Directory.CreateDirectory(path);
         File.WriteAllText(Path.Combine(path, "letter"), "Dear");
-        Assert.That(Assert.Throws<RaftException>(() => Begin())!.Message, Does.Contain("is not empty (letter)"));
+        Assert.That(
+            Assert.Throws<RaftException>(() => Begin()),
+            ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("(letter)")
+        );
         File.Delete(Path.Combine(path, "letter"));
         using IDisposable other = DirectoryLock.Acquire(path);
-        Assert.That(
-            Assert.Throws<RaftException>(() => Begin())!.Message,
-            Does.Contain("already in use by another process")
-        );
+        Assert.That(Assert.Throws<RaftException>(() => Begin())!.IsDirectoryInUse, Is.True);
     }
 
     private RaftRestoration Begin()

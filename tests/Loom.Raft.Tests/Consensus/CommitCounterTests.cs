@@ -38,10 +38,7 @@ internal sealed class CommitCounterTests
         Flush();
         Assert.That(
             () => Append(term: 2, counters: 0, NoOp(1, 2)),
-            Throws
-                .InstanceOf<RaftException>()
-                .With.Message.Contains("lacks writes")
-                .And.Message.Contains("Keep this data directory")
+            Throws.InstanceOf<LostWritesException>().With.Message.Contains("Keep this data directory")
         );
     }
 

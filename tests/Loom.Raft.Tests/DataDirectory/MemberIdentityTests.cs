@@ -2,6 +2,7 @@ using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Platform;
 using Loom.Simulation.Disk;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;
@@ -100,7 +101,10 @@ internal sealed partial class MemberIdentityTests
     public void Another_token_is_refused_with_both_tokens_named()
     {
         RaftException refused = Assert.Throws<RaftException>(() => Identity.RequireToken("data", "other"))!;
-        Assert.That(refused.Message, Does.Contain("\"loom-cluster\", not \"other\""));
+        Assert.That(
+            refused,
+            ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("\"loom-cluster\", not \"other\"")
+        );
         Assert.DoesNotThrow(() => Identity.RequireToken("data", "loom-cluster"));
     }
 
@@ -113,7 +117,7 @@ internal sealed partial class MemberIdentityTests
             using (DirectoryLock.Acquire(directory))
             {
                 RaftException refused = Assert.Throws<RaftException>(() => DirectoryLock.Acquire(directory).Dispose())!;
-                Assert.That(refused.Message, Does.Contain("already in use by another process"));
+                Assert.That(refused.IsDirectoryInUse, Is.True);
             }
 
             DirectoryLock.Acquire(directory).Dispose();

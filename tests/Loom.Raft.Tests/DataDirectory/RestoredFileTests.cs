@@ -2,6 +2,7 @@ using Loom.Raft.DataDirectory;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Simulation.Disk;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;
@@ -44,7 +45,7 @@ internal sealed class RestoredFileTests
             Is.EqualTo((RaftErrorCode.CannotOpen, false)),
             "it must not be put aside as damaged, but be restored again"
         );
-        Assert.That(unfinished.Message, Does.Contain("The restore into m did not finish"));
+        Assert.That(unfinished.Message, Does.Contain("into m").And.Contain("did not finish"));
         Restored.Write(disk, "m", whole: true);
         disk.PowerCut();
         RestoredFile read = RestoredFile.Require(disk, "m", Identity)!;
@@ -83,8 +84,8 @@ internal sealed class RestoredFileTests
         Assert.Throws<CorruptionException>(() => RestoredFile.Require(disk, "m", Identity with { Origin = 12 }));
         Assert.Throws<CorruptionException>(() => RestoredFile.Require(disk, "m", Identity with { Origin = 0 }));
         Assert.That(
-            Assert.Throws<RaftException>(() => RestoredFile.Require(disk, "m", null))!.Message,
-            Does.Contain("did not finish"),
+            Assert.Throws<RaftException>(() => RestoredFile.Require(disk, "m", null)),
+            ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("did not finish"),
             "its identity was to come last"
         );
         disk.Delete("m/restored");

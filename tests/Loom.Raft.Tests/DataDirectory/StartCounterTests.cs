@@ -2,6 +2,7 @@ using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
 using Loom.Simulation.Disk;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;
@@ -61,13 +62,11 @@ public sealed class StartCounterTests
         SmallFile.Replace(disk, "m", StartCounter.FileName, old);
         Assert.That(
             () => StartCounter.Raise(disk, "m", Identity, 1),
-            Throws
-                .InstanceOf<RaftException>()
-                .With.Property("Code")
-                .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains(
-                    "m/starts has format 1 and this version of Loom reads only 2, so nothing was changed: start the version that wrote it"
-                )
+            ErrorCode
+                .IsThrown(RaftErrorCode.CannotOpen)
+                .And.Message.Match("m/starts .*format 1 .*only 2")
+                .And.Message.Contains("nothing was changed")
+                .And.Message.Contains("the version that wrote it")
         );
     }
 

@@ -37,8 +37,13 @@ internal sealed class DamagedLogTests
             cluster.StartAsync("east", seekLimit: TimeSpan.FromSeconds(1))
         );
         Assert.That(
-            refused.Message,
-            Does.Contain("entry 20 has no copy").And.Contain("west").And.Contain("and this member again")
+            refused,
+            ErrorCode
+                .Is(RaftErrorCode.Corruption)
+                .And.Message.Contains("entry 20")
+                .And.Message.Contains("no copy")
+                .And.Message.Contains("west")
+                .And.Message.Contains("and this member again")
         );
 
         await StartTogetherAsync(cluster, "east", "west");

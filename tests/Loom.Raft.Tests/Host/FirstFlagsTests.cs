@@ -48,7 +48,13 @@ public sealed class FirstFlagsTests
         await cluster.StartAsync("west");
         await cluster.StartAsync("south");
         RaftException ended = await RealCluster.Thrown(() => second.WaitAsync(_ => false, RealCluster.Soon()));
-        Assert.That(ended.Message, Does.Contain("belongs to a second cluster").And.Contain("Keep this directory"));
+        Assert.That(
+            ended,
+            ErrorCode
+                .Is(RaftErrorCode.Stopped)
+                .And.Message.Contains("second cluster")
+                .And.Message.Contains("Keep this directory")
+        );
         _ = await cluster["west"].ProposeAsync("first"u8.ToArray(), RealCluster.Soon());
 
         await cluster.StopAsync("east");

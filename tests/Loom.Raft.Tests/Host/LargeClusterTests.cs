@@ -37,7 +37,10 @@ public sealed class LargeClusterTests
     public async Task A_list_that_is_too_large_is_refused(int voters, int standbys, string why)
     {
         await using RealCluster cluster = Listed(voters, standbys);
-        Assert.That((await RealCluster.Thrown(() => cluster.StartAsync("m0"))).Message, Does.Contain(why));
+        Assert.That(
+            await RealCluster.Thrown(() => cluster.StartAsync("m0")),
+            ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains(why)
+        );
     }
 
     /// <summary>The list that <c>etcdctl member add</c> prints has no roles, so each standby looks like a voter.</summary>

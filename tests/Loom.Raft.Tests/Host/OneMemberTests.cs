@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -59,7 +60,7 @@ public sealed class OneMemberTests
         for (int attempt = 0; attempt < 2; attempt++)
         {
             RaftException refused = await RealCluster.Thrown(() => cluster.StartAsync("solo"));
-            Assert.That(refused.Message, Does.Contain("holds the data of etcd"));
+            Assert.That(refused, ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("data of etcd"));
         }
     }
 
@@ -70,11 +71,7 @@ public sealed class OneMemberTests
         await cluster.StartAsync("solo");
         Assert.That(
             async () => await RaftNode.OpenAsync(cluster.Options("solo"), new ListMachine()),
-            Throws
-                .InstanceOf<RaftException>()
-                .With.Property(nameof(RaftException.Code))
-                .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("in use")
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Property(nameof(RaftException.IsDirectoryInUse)).True
         );
     }
 
@@ -88,19 +85,19 @@ public sealed class OneMemberTests
         wrongName.Name = "other";
         Assert.That(
             async () => await RaftNode.OpenAsync(wrongName, new ListMachine()),
-            Throws.InstanceOf<RaftException>().With.Message.Contains("belongs to member solo")
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains("member solo")
         );
         RaftNodeOptions wrongToken = cluster.Options("solo");
         wrongToken.ClusterToken = "another";
         Assert.That(
             async () => await RaftNode.OpenAsync(wrongToken, new ListMachine()),
-            Throws.InstanceOf<RaftException>().With.Message.Contains("another")
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains("another")
         );
         RaftNodeOptions wrongDatacenter = cluster.Options("solo");
         wrongDatacenter.Datacenter = "mars";
         Assert.That(
             async () => await RaftNode.OpenAsync(wrongDatacenter, new ListMachine()),
-            Throws.InstanceOf<RaftException>().With.Message.Contains("mars")
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains("mars")
         );
     }
 

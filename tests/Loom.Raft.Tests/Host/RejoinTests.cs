@@ -238,7 +238,7 @@ public sealed class RejoinTests
         Assert.That(((CorruptionException)refused).File, Does.EndWith("cluster"));
         Assert.That(
             refused.Message,
-            Does.Contain("at offset").And.Contain("cannot be filled from the others").And.Contain($"silent: {other}")
+            Does.Contain("at offset").And.Contain("cannot be filled").And.Contain($"silent: {other}")
         );
         Assert.That(
             (

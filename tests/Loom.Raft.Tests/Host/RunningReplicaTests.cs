@@ -1,5 +1,6 @@
 using System.Reflection;
 using Loom.Raft.Host;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -31,7 +32,7 @@ public sealed class RunningReplicaTests
         Directory.Delete(cluster.DirectoryOf("solo"), recursive: true);
         ListMachine machine = new(cluster.Disk("solo"));
         RaftException error = await RealCluster.Thrown(() => RaftNode.OpenAsync(cluster.Options("solo"), machine));
-        Assert.That(error.Message, Does.Contain("lost its tail"));
+        Assert.That(error, ErrorCode.Is(RaftErrorCode.Corruption).And.Message.Contains("its tail"));
         Assert.That(machine.Closed);
         await using RaftNode next = await RaftNode.OpenAsync(cluster.Options("solo"), new ListMachine());
         await next.WaitForLeaderAsync(RealCluster.Soon());

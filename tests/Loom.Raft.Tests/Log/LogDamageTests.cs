@@ -144,7 +144,13 @@ internal sealed class LogDamageTests
         RaftException refused = Assert.Throws<RaftException>(() =>
             LogDirectory.Open(disk, Directory, new LogIdentity(0xC1, new MemberId(0xA2)), 3, Small)
         )!;
-        Assert.That(refused.Message, Does.Contain("belongs to member a1").And.Contain("not to member a2"));
+        Assert.That(
+            refused,
+            ErrorCode
+                .Is(RaftErrorCode.CannotOpen)
+                .And.Message.Contains("to member a1")
+                .And.Message.Contains("not to member a2")
+        );
     }
 
     [Test]

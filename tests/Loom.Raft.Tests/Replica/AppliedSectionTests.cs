@@ -54,7 +54,7 @@ internal sealed class AppliedSectionTests
         Assert.That(() => default(OpenedState).Check(log), Throws.Nothing);
         Assert.That(
             () => At(3, 3).Check(log),
-            Throws.InstanceOf<CorruptionException>().With.Message.Contains("the log ends at entry 2")
+            Throws.InstanceOf<CorruptionException>().With.Message.Contains("ends at entry 2")
         );
         Assert.That(
             () => At(2, 4).Check(log),

@@ -54,7 +54,10 @@ internal sealed class HungDiskTests
             Assert.That(status.MissingMembers, Does.Contain(standby.Id));
             Assert.That(
                 () => MembershipPreview.Of(cluster.Configuration, Replacement, status),
-                Throws.TypeOf<MembershipRefusedException>().With.Message.Contains("nothing could be written afterwards")
+                Throws
+                    .TypeOf<MembershipRefusedException>()
+                    .With.Property(nameof(MembershipRefusedException.Refusal))
+                    .EqualTo(MembershipRefusal.NoQuorumLeft)
             );
         }
     }

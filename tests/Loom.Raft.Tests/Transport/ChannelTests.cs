@@ -231,7 +231,7 @@ public sealed class ChannelTests
                         MonotonicClock.Nanoseconds + 60_000_000_000,
                         () => MonotonicClock.Nanoseconds
                     ),
-                Throws.InstanceOf<WireException>().With.Message.Contains("closed during the handshake")
+                Throws.InstanceOf<WireException>().With.Message.Contains("closed").And.Message.Contains("handshake")
             );
         }
         pair.East.Send(Heartbeat(6));
@@ -301,7 +301,10 @@ public sealed class ChannelTests
     [TestCase("http://a", "port is missing")]
     [TestCase("http://a:1/x", "no path")]
     public void An_unusable_peer_url_says_what_to_write(string url, string says) =>
-        Assert.That(() => PeerAddress.Parse(url), Throws.InstanceOf<RaftException>().With.Message.Contains(says));
+        Assert.That(
+            () => PeerAddress.Parse(url),
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains(says)
+        );
 
     [Test]
     public void A_port_in_use_is_refused_with_the_fix()
@@ -317,7 +320,7 @@ public sealed class ChannelTests
                     1,
                     Context(new ChannelEvents(), new ChannelSettings(), West)
                 ),
-            Throws.InstanceOf<RaftException>().With.Message.Contains("--listen-peer-urls")
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains("--listen-peer-urls")
         );
     }
 

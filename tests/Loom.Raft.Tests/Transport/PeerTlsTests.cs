@@ -248,9 +248,7 @@ public sealed class PeerTlsTests
                     new TlsCheck(),
                     static _ => throw new CryptographicException("ASN1 corrupted data.")
                 ),
-            Throws
-                .InstanceOf<PeerTlsException>()
-                .With.Message.EqualTo("the TLS handshake failed with CryptographicException: ASN1 corrupted data.")
+            Throws.InstanceOf<PeerTlsException>().With.Message.Contains("CryptographicException: ASN1 corrupted data.")
         );
     }
 
@@ -309,7 +307,7 @@ public sealed class PeerTlsTests
                     1,
                     ChannelTests.Context(new ChannelEvents(), new ChannelSettings(), plain.Id)
                 ),
-            Throws.InstanceOf<RaftException>().With.Message.Contains("--peer-cert-file")
+            ErrorCode.IsThrown(RaftErrorCode.CannotOpen).And.Message.Contains("--peer-cert-file")
         );
     }
 

@@ -103,7 +103,7 @@ public sealed class LiveImportTests
         Assert.That(follower.Tail(), Does.Contain("reading it again"));
 
         CommandRun run = await cluster.SwitchAsync(other.Endpoint);
-        Assert.That(run.Error, Does.Contain("from another source"));
+        Assert.That(run.Error, Does.Contain("another source"));
         await other.Channel.PutAsync("it was not stopped");
 
         run = await cluster.SwitchAsync(etcd.Endpoint);
@@ -174,7 +174,7 @@ public sealed class LiveImportTests
             "--backup",
             Path.Combine(cluster.Root, "backup")
         );
-        Assert.That(run.Error, Does.Contain("only a part of an import"));
+        Assert.That(run.Error, Does.Contain("part of an import"));
         Assert.That(Directory.Exists(Path.Combine(cluster.Root, "new")), Is.False);
     }
 

@@ -98,7 +98,7 @@ internal sealed class AccessCommandsTests : WithNode
         await SaysAsync("user add robot --no-password", "OK\n");
         CommandRun refused = await WithInputAsync("user passwd robot", "secret");
         Assert.That((refused.Code, refused.Output), Is.EqualTo((ExitCode.Failure, "")));
-        Assert.That(refused.Error, Does.Contain("cannot get one"));
+        Assert.That(refused.Error, Does.StartWith("error LOOM1068: "));
 
         // The line on standard input may be the next command of a script.
         await SaysAsync("user add root:mine", "OK\n");

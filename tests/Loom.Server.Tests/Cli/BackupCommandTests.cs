@@ -60,9 +60,11 @@ internal sealed class BackupCommandTests
         Assert.That((refused.Code, refused.Output), Is.EqualTo((1, "")));
         Assert.That(
             refused.Error,
-            Is.EqualTo(
-                $"error LOOM1025: {file} exists already. Nothing was changed. Choose another name, or move it away.\n"
-            )
+            Does.StartWith("error LOOM1025: ")
+                .And.Contain(file)
+                .And.Contain("Nothing was changed")
+                .And.Contain("another name")
+                .And.Not.Contain("hint:")
         );
         Assert.That(await File.ReadAllTextAsync(file), Is.EqualTo("precious"));
         Assert.That((await BackUpAsync("--force")).Code, Is.Zero);
@@ -147,7 +149,7 @@ internal sealed class BackupCommandTests
         await File.WriteAllBytesAsync(file, bytes);
         CommandRun run = await CommandRun.OfAsync("backup", "test", file);
         Assert.That(run.Code, Is.EqualTo(1));
-        Assert.That(run.Error, Does.Match($"^error LOOM1020: {file}: The backup is damaged at offset [0-9]+: "));
+        Assert.That(run.Error, Does.Match($"^error LOOM1020: {file}: .* offset [0-9]+: "));
     }
 
     private Task<CommandRun> BackUpAsync(params string[] options) =>

@@ -227,7 +227,7 @@ internal sealed class ClientCommandTests
         string nobody = $"127.0.0.1:{FreePorts.Take()}";
         (int code, _, string error) = await RunAsync("put", "a", "1", "--endpoints", nobody);
         Assert.That(code, Is.EqualTo(6));
-        Assert.That(error, Does.StartWith($"error: {nobody} cannot be reached\nhint: start a node with: loom serve"));
+        Assert.That(error, Does.StartWith($"error: {nobody} ").And.Match("\nhint: .*loom serve"));
         Assert.That(
             (await RunAsync("put", "a", "1", "--endpoints", $"{nobody},{node.Endpoint}")).Code,
             Is.Zero,

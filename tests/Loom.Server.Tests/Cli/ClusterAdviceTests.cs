@@ -99,7 +99,9 @@ internal sealed class ClusterAdviceTests
         );
         Assert.That(
             write.Error,
-            Does.Contain("The cluster has not formed yet: waiting to hear")
+            Does.Contain("LOOM1007")
+                .And.Contain("not formed")
+                .And.Contain("waiting to hear")
                 .And.Contain("Outcome of this write: not applied")
         );
         CommandRun status = await CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "status");

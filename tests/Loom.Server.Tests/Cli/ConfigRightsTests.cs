@@ -20,6 +20,6 @@ internal sealed class ConfigRightsTests : WithNode
         }
 
         CommandRun root = await LoomAsync("config set quota much --user root:pw");
-        Assert.That(root.Error, Does.Contain("'much' is not a value of quota"));
+        Assert.That(root.Error, Does.StartWith("error LOOM1001: ").And.Contain("'much'").And.Contain("quota"));
     }
 }

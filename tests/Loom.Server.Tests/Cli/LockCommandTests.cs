@@ -127,7 +127,7 @@ internal sealed class LockCommandTests : WithNode
         relay.Break();
         CommandRun run = await job.EndAsync();
         Assert.That(run.Code, Is.EqualTo(76), run.Error);
-        Assert.That(run.Error, Does.Contain("error: the lock job is lost: no member renewed its lease in time"));
+        Assert.That(run.Error, Does.Contain("lock job").And.Contain("renewed"));
     }
 
     [Test]

@@ -20,7 +20,7 @@ internal sealed class MaxAgeTests : WithNode
         Assert.That((await LoomAsync("get a --max-age 1h")).Output, Is.EqualTo("a\t1\n"));
         CommandRun tooOld = await LoomAsync("get a --max-age 1us");
         Assert.That((tooOld.Code, tooOld.Output), Is.EqualTo((5, "")));
-        Assert.That(tooOld.Error, Does.Contain("cannot vouch for an age"));
+        Assert.That(tooOld.Error, Does.StartWith("error LOOM1007: ").And.Contain("an age"));
     }
 
     [TestCase("get a --max-age 5", "--max-age is '5'")]

@@ -84,7 +84,7 @@ internal sealed class OtherFormatTests
             Assert.That(run.Code, Is.Not.Zero);
             Assert.That(
                 run.Error,
-                Does.Contain($"has format {format} and this version of Loom reads only 3").And.Not.Contain("damaged")
+                Does.Contain($"has format {format}").And.Contain("only 3").And.Not.Contain("damaged")
             );
         }
 

@@ -143,7 +143,7 @@ internal sealed partial class RecoverCommandTests
         string made = Path.Combine(root, "new");
         CommandRun refused = await CommandRun.OfAsync(["recover", .. left, "--data-dir", made]);
         Assert.That((refused.Code, Directory.Exists(made)), Is.EqualTo((1, false)));
-        Assert.That(refused.Error, Does.Contain("a quorum of the cluster is left").And.Contain("hint: start them"));
+        Assert.That(refused.Error, Does.Contain("a quorum").And.Contain("hint: start them"));
     }
 
     [Test]
@@ -290,14 +290,12 @@ internal sealed partial class RecoverCommandTests
         string file = Path.Combine(root, "letter");
         await File.WriteAllTextAsync(file, "Dear");
         CommandRun run = await CommandRun.OfAsync("recover", file);
+        Assert.That(run.Code, Is.EqualTo(1));
         Assert.That(
-            (run.Code, run.Error),
-            Is.EqualTo(
-                (
-                    1,
-                    $"error: {file} is no report of a data directory\nhint: make it on the machine of the directory: loom recover DIR -o json > FILE\n"
-                )
-            )
+            run.Error,
+            Does.StartWith($"error: {file} ")
+                .And.Contain("no report")
+                .And.Match("\nhint: .*loom recover DIR -o json > FILE")
         );
     }
 

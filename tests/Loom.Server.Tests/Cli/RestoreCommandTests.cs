@@ -100,14 +100,14 @@ internal sealed class RestoreCommandTests
         Assert.That((await CommandRun.OfAsync("verify", data)).Output, Does.Contain("starts\tyes: "));
 
         CommandRun twice = await CommandRun.OfAsync("backup", "restore", file, "--data-dir", data, "--name", "n1");
+        Assert.That(twice.Code, Is.EqualTo(1));
         Assert.That(
-            (twice.Code, twice.Error),
-            Is.EqualTo(
-                (
-                    1,
-                    $"error LOOM1025: {data} exists already. Nothing was changed. Choose another name, or move it away.\n"
-                )
-            )
+            twice.Error,
+            Does.StartWith("error LOOM1025: ")
+                .And.Contain(data)
+                .And.Contain("Nothing was changed")
+                .And.Contain("another name")
+                .And.Not.Contain("hint:")
         );
 
         string url = $"http://127.0.0.1:{FreePorts.Take()}";

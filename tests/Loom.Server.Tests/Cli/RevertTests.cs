@@ -132,7 +132,7 @@ internal sealed class RevertTests : WithMaps
         Assert.That((await LoomAsync($"get a --at {time} --value-only")).Output, Is.EqualTo("good\n"));
         Assert.That((await LoomAsync($"revert a --at {time} --yes")).Code, Is.Zero);
         Assert.That(All(), Is.EqualTo((string[])["a=good"]));
-        Assert.That((await LoomAsync("revert a --at -1h")).Error, Does.Contain("does not reach back"));
+        Assert.That((await LoomAsync("revert a --at -1h")).Error, Does.StartWith("error LOOM1012: "));
     }
 
     [Test]

@@ -66,14 +66,12 @@ internal sealed class VerifyCommandTests
     {
         string nothing = Path.Combine(root, "nosuch.db");
         CommandRun run = await CommandRun.OfAsync("verify", nothing);
+        Assert.That(run.Code, Is.EqualTo(1));
         Assert.That(
-            (run.Code, run.Error),
-            Is.EqualTo(
-                (
-                    1,
-                    $"error: there is no directory {nothing}\nhint: name the --data-dir of a member; to check a backup, run: loom backup test FILE\n"
-                )
-            )
+            run.Error,
+            Does.StartWith("error: ")
+                .And.Contain($"no directory {nothing}")
+                .And.Match("\nhint: .*--data-dir.*loom backup test FILE")
         );
     }
 
@@ -83,10 +81,7 @@ internal sealed class VerifyCommandTests
         await using LoomStore store = await OpenAsync();
         CommandRun run = await CommandRun.OfAsync("verify", data);
         Assert.That((run.Code, run.Output), Is.EqualTo((1, "")));
-        Assert.That(
-            run.Error,
-            Does.StartWith("error LOOM1019: The data directory").And.Contain("already in use by another process")
-        );
+        Assert.That(run.Error, Does.StartWith("error LOOM1019: ").And.Contain("in use"));
     }
 
     private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });

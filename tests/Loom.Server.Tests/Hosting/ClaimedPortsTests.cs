@@ -19,14 +19,10 @@ internal sealed class ClaimedPortsTests
             ConfigurationException exception = Assert.Throws<ConfigurationException>(() =>
                 NodeServer.RequireFreePorts(settings).Dispose()
             )!;
+            Assert.That(exception.Message, Does.Contain($"{url}").And.Contain("in use"));
             Assert.That(
-                (exception.Message, exception.Fix),
-                Is.EqualTo(
-                    (
-                        $"cannot listen on {url}: the port is in use",
-                        "stop what uses it (ss -ltnp shows it), or choose another with --listen-client-urls http://127.0.0.1:PORT"
-                    )
-                )
+                exception.Fix,
+                Does.Contain("ss -ltnp").And.Contain("--listen-client-urls http://127.0.0.1:PORT")
             );
         }
 

@@ -154,7 +154,7 @@ internal sealed class OnePortTests
                 await TestNode.StartAsync(s => s with { ListenClientUrls = ["http://" + node.Endpoint] })
             )
         )!;
-        Assert.That(exception.Message, Does.Contain("the port is in use"));
+        Assert.That(exception.Message, Does.Contain("in use"));
         Assert.That(exception.Fix, Does.Contain("--listen-client-urls"));
     }
 

@@ -98,7 +98,10 @@ internal sealed class ServeProcessTests
         using (WatchedProcess port = NodeProgram.Serve(directory, ["--listen-client-urls", url, "--data-dir", "other"]))
         {
             Assert.That(await port.WaitForExitAsync(), Is.EqualTo(1));
-            Assert.That(port.Error, Does.StartWith($"error: cannot listen on {url}: the port is in use\nhint: "));
+            Assert.That(
+                port.Error,
+                Does.StartWith("error: ").And.Contain(url).And.Contain("in use").And.Contain("\nhint: ")
+            );
             Assert.That(
                 Directory.Exists(Path.Combine(directory, "other")),
                 Is.False,

@@ -99,7 +99,8 @@ internal sealed class UnixSocketTests
 
         Assert.That(Path.Exists(File));
         CommandRun refused = await CommandRun.OfAsync("put", "a", "1", "--endpoints", Url);
-        Assert.That(refused.Error, Does.Contain($"{Url} cannot be reached"));
+        Assert.That(refused.Code, Is.EqualTo(6));
+        Assert.That(refused.Error, Does.Contain(Url));
 
         using WatchedProcess node = Serve(Url);
         await node.WaitUntilReadyAsync();

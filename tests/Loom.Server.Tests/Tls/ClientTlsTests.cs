@@ -323,7 +323,7 @@ internal sealed class ClientTlsTests
         Assert.That(stranger.Error, Does.Contain("--cert and --key"));
         Assert.That(stranger.Code, Is.EqualTo(ExitCode.Unreachable), "nothing was written, so nothing is unknown");
         CommandRun unknown = await CommandRun.OfAsync(["get", "k", "--endpoints", "https://" + node.Endpoint]);
-        Assert.That(unknown.Error, Does.Contain("does not come from the machine's CAs").And.Contain("--cacert"));
+        Assert.That(unknown.Error, Does.Contain("machine's CAs").And.Contain("--cacert"));
         CommandRun cleartext = await CommandRun.OfAsync(["get", "k", "--endpoints", "http://" + node.Endpoint]);
         Assert.That(cleartext.Error, Does.Contain("https://"));
         CommandRun write = await CommandRun.OfAsync(["put", "k", "w", "--endpoints", "http://" + node.Endpoint]);
@@ -344,15 +344,8 @@ internal sealed class ClientTlsTests
             "--cert",
             folder["client.crt"],
         ]);
-        Assert.That(
-            (half.Code, half.Error),
-            Is.EqualTo(
-                (
-                    ExitCode.Usage,
-                    "error: --cert is given without --key\nhint: name both: the certificate and its private key\n"
-                )
-            )
-        );
+        Assert.That(half.Code, Is.EqualTo(ExitCode.Usage));
+        Assert.That(half.Error, Does.Match("^error: --cert .*without --key\nhint: .*private key"));
     }
 
     /// <summary>

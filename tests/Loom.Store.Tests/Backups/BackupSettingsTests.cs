@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Store.Backups;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Backups;
@@ -61,7 +62,7 @@ internal sealed class BackupSettingsTests : BackupFolderTest
             LoomException? refusal = await Assert.ThrowsAsync<LoomException>(async () =>
                 await LoomStore.OpenAsync(options)
             );
-            Assert.That(refusal!.Message, Does.Contain(fault));
+            Assert.That(refusal, ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains(fault));
         }
 
         Assert.That(Directory.GetDirectories(Root), Is.Empty);

@@ -122,7 +122,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
 
         Assert.That(taken!.Code, Is.EqualTo(LoomErrorCode.TargetExists));
         Assert.That(unconfirmed!.Message, Does.Contain("is not confirmed"));
-        Assert.That(stale!.Message, Does.Contain("another backup than the one that was just written"));
+        Assert.That(stale!.Message, Does.Contain("another backup"));
         Assert.That(await storage.NamesAsync(), Is.EqualTo(new[] { "one" }));
         Assert.That(await storage.GetAsync("one"), Is.EqualTo(first));
     }
@@ -212,7 +212,13 @@ internal sealed class FaultyStorageTests : BackupFolderTest
         LoomException? refusal = await Assert.ThrowsAsync<LoomException>(async () =>
             await LoomStore.OpenAsync(OptionsWith(storage))
         );
-        Assert.That(refusal!.Message, Does.Contain("cannot see whether").And.Contain("FormatException: broken"));
+        Assert.That(
+            refusal,
+            ErrorCode
+                .Is(LoomErrorCode.CannotOpen)
+                .And.Message.Contains("cannot see whether")
+                .And.Message.Contains("FormatException: broken")
+        );
 
         using CancellationTokenSource cancellation = new();
         storage.Before = async (_, token) =>

@@ -67,7 +67,7 @@ internal sealed class OwnStorageTests : BackupFolderTest
         LoomException? refusal = await Assert.ThrowsAsync<LoomException>(async () =>
             await LoomStore.OpenAsync(options)
         );
-        Assert.That(refusal!.Message, Does.Contain($"{location} holds backups of the cluster"));
+        Assert.That(refusal, ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains($"{location} holds backups"));
 
         LoomBackupFile newest = (await LoomBackup.ListAsync(storage))[^1];
         Assert.That(newest.EncryptionKeyId, Is.EqualTo(Keys.Ids[0]));

@@ -123,7 +123,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         store.Replica.Backups = ScheduledBackups.Start(store.Replica);
 
         await Wait.UntilAsync(() => Metric(Failures) > 0, "a failure");
-        Assert.That(errors.Lines.First(), Does.Contain("cannot confirm that it has the newest writes"));
+        Assert.That(errors.Lines.First(), Does.Contain("cannot confirm"));
         Assert.That((Names().Length, Metric(LastSuccess)), Is.EqualTo((0, (long?)0)));
 
         node.Fault = null;

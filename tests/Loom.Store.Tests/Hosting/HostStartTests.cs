@@ -57,7 +57,10 @@ internal sealed class HostStartTests
         IHost host = Build(options => options.DirectoryLockTimeout = TimeSpan.FromMilliseconds(milliseconds));
         Assert.That(
             () => host.RunAsync().WaitAsync(TimeSpan.FromSeconds(60)),
-            Throws.InstanceOf<LoomException>().With.Message.Contains("already in use by another process")
+            ErrorCode
+                .IsThrown(LoomErrorCode.CannotOpen)
+                .And.InnerException.Property(nameof(RaftException.IsDirectoryInUse))
+                .True
         );
     }
 

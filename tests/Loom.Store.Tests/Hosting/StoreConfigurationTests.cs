@@ -117,7 +117,7 @@ internal sealed class StoreConfigurationTests
         Assert.That(thrown.Code, Is.EqualTo(LoomErrorCode.InvalidConfiguration));
         Assert.That(
             thrown.Message,
-            Does.StartWith("LOOM1072: the value of config/Photo (3 bytes, revision 2) is no UTF-8 text")
+            Does.StartWith("LOOM1072: ").And.Contain("config/Photo (3 bytes, revision 2)").And.Contain("UTF-8")
         );
         await store.DeleteAsync(KeyRange.Single(B("config/Photo")));
 
@@ -162,12 +162,7 @@ internal sealed class StoreConfigurationTests
         await Wait.UntilAsync(() => configuration["a"] == "2");
         await PutAsync(store, "config/a", "3");
         await Wait.UntilAsync(() => configuration["a"] == "3");
-        Assert.That(
-            faults,
-            Is.Not.Empty.And.All.Contains(
-                "LOOM1072: what listens for changes of the configuration threw FormatException: no number"
-            )
-        );
+        Assert.That(faults, Is.Not.Empty.And.All.Match("^LOOM1072: .*FormatException: no number"));
         (configuration as IDisposable)?.Dispose();
     }
 

@@ -60,7 +60,7 @@ internal sealed class QuotaTests
         LoomException refused = (
             await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[Quota]))
         )!;
-        Assert.That(refused.Message, Does.StartWith("LOOM1023").And.Contains("the quota is 100000"));
+        Assert.That(refused, ErrorCode.Is(LoomErrorCode.NoSpace).And.Message.Contains("100000"));
         Assert.That(store.Status.Alarms, Is.Empty);
         await store.PutAsync("a"u8.ToArray(), new byte[1000]);
     }
@@ -105,7 +105,13 @@ internal sealed class QuotaTests
         LoomException refused = (
             await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]))
         )!;
-        Assert.That(refused.Message, Does.Contain("default is short of disk").And.Contains("not applied"));
+        Assert.That(
+            refused,
+            ErrorCode
+                .Is(LoomErrorCode.NoSpace)
+                .And.Message.Contains("default is short of disk")
+                .And.Message.Contains("not applied")
+        );
         await store.DeleteAsync(KeyRange.Single("a"u8.ToArray()));
         await store.Maintenance.CompactAsync(store.Status.Revision);
         Volatile.Write(ref free, 1L << 30);

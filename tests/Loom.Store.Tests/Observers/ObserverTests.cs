@@ -202,9 +202,7 @@ internal sealed class ObserverTests
     [TestCase("https://host:2380", "PeerTls is null")]
     public async Task AWrongSeedIsRefusedAtOnce(string seed, string message) =>
         Assert.That(
-            (
-                await Assert.CatchAsync<LoomException>(async () => await LoomStore.OpenAsync(new() { Seeds = [seed] }))
-            )!.Message,
-            Does.Contain(message)
+            await Assert.CatchAsync<LoomException>(async () => await LoomStore.OpenAsync(new() { Seeds = [seed] })),
+            ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains(message)
         );
 }

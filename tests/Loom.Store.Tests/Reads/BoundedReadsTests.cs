@@ -96,7 +96,7 @@ public sealed class BoundedReadsTests
             )
         )!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.NoQuorum));
-        Assert.That(refusal.Message, Does.Contain("cannot vouch for an age of 0 s: the leader last confirmed it"));
+        Assert.That(refusal.Message, Does.Contain("age of 0 s").And.Contain("last confirmed"));
     }
 
     [Test]

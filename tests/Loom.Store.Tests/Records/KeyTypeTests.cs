@@ -136,7 +136,7 @@ internal sealed class KeyTypeTests
         await new LoomMap<string, int>(store, "m").PutAsync(stored, 1);
         Assert.That(
             async () => await new LoomMap<Code, int>(store, "m").All().KeysAsync(),
-            Throws.InstanceOf<LoomException>().With.Message.Contains("cannot be read as Code")
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contains("as Code")
         );
     }
 

@@ -46,7 +46,10 @@ internal sealed class ImportRuleTests
         ];
         foreach (Func<Task> call in calls)
         {
-            Assert.That((await Assert.CatchAsync<LoomException>(() => call()))!.Message, Does.Contain("An import"));
+            Assert.That(
+                await Assert.CatchAsync<LoomException>(() => call()),
+                ErrorCode.Is(LoomErrorCode.NotInitialized).And.Message.Contains("import")
+            );
         }
 
         // From a member that has not heard of the import yet.

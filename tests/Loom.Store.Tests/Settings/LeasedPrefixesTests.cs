@@ -48,7 +48,7 @@ internal sealed class LeasedPrefixesTests
         LoomException? refused = await Assert.CatchAsync<LoomException>(async () =>
             await store.Cluster.PreviewSettingAsync("read-leases", value)
         );
-        Assert.That(refused!.Message, Does.Contain("that of a map is just its name and a slash"));
+        Assert.That(refused, ErrorCode.Is(LoomErrorCode.InvalidRequest).And.Message.Contains("name and a slash"));
     }
 
     [Test]

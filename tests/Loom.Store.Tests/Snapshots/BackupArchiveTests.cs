@@ -68,7 +68,10 @@ internal sealed class BackupArchiveTests
             );
         }
 
-        Assert.That((await RequestErrorAsync([.. archive, 0]))?.Message, Does.Contain("something follows its end"));
+        Assert.That(
+            await RequestErrorAsync([.. archive, 0]),
+            ErrorCode.Is(RaftErrorCode.Corruption).And.Message.Contains("follows its end")
+        );
     }
 
     /// <summary>
@@ -82,16 +85,16 @@ internal sealed class BackupArchiveTests
         Assert.That(frames, Has.Count.GreaterThan(5));
         Assert.That(await RequestErrorAsync(Join(preamble, frames)), Is.Null, "taken apart and put together");
         Assert.That(
-            (await RequestErrorAsync(Join(preamble, [frames[0], frames[2], frames[1], .. frames[3..]])))?.Message,
-            Does.Contain("a frame is missing or was moved")
+            await RequestErrorAsync(Join(preamble, [frames[0], frames[2], frames[1], .. frames[3..]])),
+            ErrorCode.Is(RaftErrorCode.Corruption).And.Message.Contains("frame is missing")
         );
         Assert.That(
-            (await RequestErrorAsync(Join(preamble, [frames[0], .. frames[2..]])))?.Message,
-            Does.Contain("a frame is missing or was moved")
+            await RequestErrorAsync(Join(preamble, [frames[0], .. frames[2..]])),
+            ErrorCode.Is(RaftErrorCode.Corruption).And.Message.Contains("frame is missing")
         );
         Assert.That(
-            (await RequestErrorAsync(Join(preamble, [.. frames[..2], .. frames[1..]])))?.Message,
-            Does.Contain("a frame is missing or was moved")
+            await RequestErrorAsync(Join(preamble, [.. frames[..2], .. frames[1..]])),
+            ErrorCode.Is(RaftErrorCode.Corruption).And.Message.Contains("frame is missing")
         );
     }
 
@@ -101,8 +104,8 @@ internal sealed class BackupArchiveTests
         List<byte[]> one = Split(await LargeAsync(), out byte[] preamble),
             other = Split(await LargeAsync(changed: true), out _);
         Assert.That(
-            (await RequestErrorAsync(Join(preamble, [one[0], .. other[1..]])))?.Message,
-            Does.Contain("is not the one that its header names")
+            await RequestErrorAsync(Join(preamble, [one[0], .. other[1..]])),
+            ErrorCode.Is(RaftErrorCode.Corruption).And.Message.Contains("header names")
         );
     }
 

@@ -140,14 +140,12 @@ internal sealed class SnapshotTests
         Assert.Multiple(() =>
         {
             Assert.That(
-                Assert.Throws<RaftException>(() => Install(target, newerHeader, chunks))!.Message,
-                Does.Contain("format 2").And.Contain("knows 1")
+                Assert.Throws<RaftException>(() => Install(target, newerHeader, chunks)),
+                ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("format 2").And.Message.Contains("knows 1")
             );
             Assert.That(
-                Assert
-                    .Throws<RaftException>(() => Install(target, header, [chunks[0] with { Bytes = newerChunk }]))!
-                    .Message,
-                Does.Contain("format 2").And.Contain("knows 1")
+                Assert.Throws<RaftException>(() => Install(target, header, [chunks[0] with { Bytes = newerChunk }])),
+                ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("format 2").And.Message.Contains("knows 1")
             );
         });
     }
@@ -236,7 +234,7 @@ internal sealed class SnapshotTests
         Assert.That(machine.Index.TryFind("a"u8, machine.Revision, out RecordKey at), Is.True);
         machine.Records.Remove(at);
         RaftException? damage = Assert.Throws<RaftException>(() => Read(capture, 150));
-        Assert.That((damage!.Code, damage.Message), Is.EqualTo((RaftErrorCode.Corruption, damage.Message)));
+        Assert.That(damage!.Code, Is.EqualTo(RaftErrorCode.Corruption));
         Assert.That(damage.Message, Does.Contain($"{at.Main}.{at.Sub}"));
     }
 
@@ -303,7 +301,11 @@ internal sealed class SnapshotTests
         using LoomStateMachine target = Open();
         Assert.That(
             () => Install(target, header, [swapped.End(chunks[0].Cursor)]),
-            Throws.TypeOf<RaftException>().With.Message.Contains("its live keys come to")
+            Throws
+                .TypeOf<RaftException>()
+                .With.Property("Code")
+                .EqualTo(RaftErrorCode.Corruption)
+                .And.Message.Contains("live keys")
         );
     }
 

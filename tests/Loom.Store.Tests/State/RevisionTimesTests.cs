@@ -31,7 +31,10 @@ internal sealed class RevisionTimesTests
         LoomException? gone = await Assert.CatchAsync<LoomException>(async () =>
             await store.RevisionAtAsync(first.AddHours(1))
         );
-        Assert.That(gone!.Message, Does.Contain($"It begins at {first.AddHours(2).UtcDateTime:s}Z"));
+        Assert.That(
+            gone,
+            ErrorCode.Is(LoomErrorCode.Compacted).And.Message.Contains($"{first.AddHours(2).UtcDateTime:s}Z")
+        );
     }
 
     [Test]

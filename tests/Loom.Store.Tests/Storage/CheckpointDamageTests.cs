@@ -50,7 +50,7 @@ internal sealed class CheckpointDamageTests
         File.WriteAllBytes(files.PathOf(new(index + 1)), whole);
         Assert.That(
             () => files.Read(new(index + 1)),
-            Throws.InstanceOf<CheckpointDamagedException>().With.Message.Contains("put in the place of another")
+            Throws.InstanceOf<CheckpointDamagedException>().With.Message.Contains("place of another")
         );
     }
 

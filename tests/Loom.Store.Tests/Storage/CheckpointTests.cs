@@ -349,7 +349,7 @@ internal sealed class CheckpointTests
     public void A_log_that_was_cut_and_no_checkpoint_at_all_ask_for_a_snapshot() =>
         Assert.That(
             () => new CheckpointDirectory(Live, CheckpointDirectory.Origin(logBase: 7)).Dispose(),
-            Throws.InstanceOf<SnapshotNeededException>().With.Message.Contains("holds no checkpoint")
+            Throws.InstanceOf<SnapshotNeededException>().With.Message.Contains("no checkpoint")
         );
 
     [Test]

@@ -98,7 +98,7 @@ internal sealed class DamagedRecordTests
         store = await LoomStore.OpenAsync(options);
         Assert.That(
             () => store.Get(Key),
-            Throws.InstanceOf<LoomException>().With.Message.Contains("put the key again")
+            ErrorCode.IsThrown(LoomErrorCode.Corruption).And.Message.Contains("put the key again")
         );
 
         await store.DeleteAsync(new DeleteOperation(KeyRange.Prefix("fill/")));

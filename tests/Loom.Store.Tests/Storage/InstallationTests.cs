@@ -188,7 +188,8 @@ internal sealed class InstallationTests
                     .TypeOf<LoomException>()
                     .With.Property("Code")
                     .EqualTo(LoomErrorCode.NotInitialized)
-                    .And.Message.Contains("LOOM1026: This member has no data yet")
+                    .And.Message.StartsWith("LOOM1026: ")
+                    .And.Message.Contains("no data")
             );
         Refuses(() => reads.Get("k"u8.ToArray()));
         Refuses(() => reads.Range(new RangeQuery(KeyRange.Single("k"u8.ToArray())), out _));

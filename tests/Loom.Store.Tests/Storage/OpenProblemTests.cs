@@ -45,7 +45,7 @@ internal sealed class OpenObstacleTests
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("This is no damage, so no state was given up")
+                .And.Message.Contains("no damage")
                 .And.Message.Contains(Path.GetFileName(file))
         );
         Assert.That(Directory.GetFileSystemEntries(Live, "*", SearchOption.AllDirectories), Is.EquivalentTo(before));

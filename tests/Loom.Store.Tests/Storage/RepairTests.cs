@@ -130,7 +130,7 @@ internal sealed class RepairTests
         using CheckpointDirectory own = Open();
         Assert.That(
             () => Read(own, 0),
-            Throws.InstanceOf<LoomException>().With.Message.Contains("\"key-000000\" at revision 2")
+            ErrorCode.IsThrown(LoomErrorCode.Corruption).And.Message.Contains("\"key-000000\" at revision 2")
         );
         Assert.That(Read(own, 1), Is.EqualTo(Read(other, 1)));
         Assert.That(own.Records.Damage is { Lost: [{ IsHistory: false }], AllResponded: false });

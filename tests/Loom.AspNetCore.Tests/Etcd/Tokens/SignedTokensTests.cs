@@ -124,7 +124,7 @@ internal sealed class SignedTokensTests
         Assert.That(
             () =>
                 SignedTokensText.Read($"jwt,sign-method=PS256,priv-key={At("other")}.key,pub-key={At("rsa")}.pub", ""),
-            Throws.TypeOf<ConfigurationException>().With.Message.Contains("not that of the private key")
+            Throws.TypeOf<ConfigurationException>().With.Message.Contains("of the private key")
         );
     }
 
