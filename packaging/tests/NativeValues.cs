@@ -1,5 +1,5 @@
 // The native program of test_nuget.py. It tries the common types with a JsonSerializerContext.
-using Loom.Store.Tests.Values;
+using Loom.Core.Tests.Values;
 
 CommonTypes.OfContext context = new();
 try

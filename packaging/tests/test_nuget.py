@@ -149,7 +149,7 @@ class Packages(Case):
         """The package's own setting keeps the fields visible. A program that turns it off is told what to set."""
         project = self.folder / "native"
         project.mkdir()
-        shutil.copy(REPOSITORY / "tests/Loom.Store.Tests/Values/CommonTypes.cs", project)
+        shutil.copy(REPOSITORY / "tests/Loom.Core.Tests/Values/CommonTypes.cs", project)
         shutil.copy(PACKAGING / "tests/NativeValues.cs", project)
         self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Client"])
         noda = re.search(r'"NodaTime" Version="(.*?)"', (REPOSITORY / "Directory.Packages.props").read_text())[1]

@@ -1,6 +1,6 @@
 using DotNext.Threading;
+using Loom.Core.Tests.Records;
 using Loom.Raft;
-using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;

@@ -1,4 +1,4 @@
-using Loom.Store.Tests.Records;
+using Loom.Core.Tests.Records;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,4 @@
-using Loom.Store.Tests.Records;
+using Loom.Core.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;

@@ -1,8 +1,8 @@
 using System.Text;
+using Loom.Core.Tests.Records;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
-using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,7 +1,7 @@
 using System.Text;
+using Loom.Core.Tests.Records;
 using Loom.Store.Commands;
 using Loom.Store.Reads;
-using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,5 +1,5 @@
+using Loom.Core.Tests.Records;
 using Loom.Jobs;
-using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 

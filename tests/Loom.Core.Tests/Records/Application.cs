@@ -1,0 +1,67 @@
+using Loom.Store.Model;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>One running process of an application that has declared the map "users".</summary>
+internal sealed class Application(IHost host) : IAsyncDisposable
+{
+    private bool hasStopped;
+
+    public Users Users => host.Services.GetRequiredService<Users>();
+
+    /// <param name="process">Where it runs.</param>
+    /// <param name="declare">Adds the indexes of this version of the application.</param>
+    public static async Task<Application> StartAsync(LoomTestProcess process, Action<Users> declare)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(declare).AddLoom().AddMap<Users>().Services.UseLoomTestStore(process);
+        IHost host = builder.Build();
+        int others = ProcessesOf(process.Store);
+        await host.StartAsync();
+        await Wait.UntilAsync(() => ProcessesOf(process.Store) > others, "the process has announced itself");
+        return new(host);
+    }
+
+    /// <summary>Waits until the stored indexes are these. Each is its name, and then "built" and "enforced" if it is so.</summary>
+    public static Task UntilIndexesAsync(LoomStore store, params string[] expected) =>
+        Wait.UntilAsync(() => Describe(store).SequenceEqual(expected), () => string.Join(", ", Describe(store)));
+
+    public static StoredIndex[] IndexesOf(LoomStore store)
+    {
+        MapKeys keys = new("users");
+        return StoredIndex.ReadAll(keys, store.Range(keys.IndexStates).KeyValues);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!hasStopped)
+        {
+            hasStopped = true;
+            await host.StopAsync();
+            host.Dispose();
+        }
+    }
+
+    private static int ProcessesOf(LoomStore store) => store.Range(new MapKeys("users").Processes).KeyValues.Count;
+
+    private static IEnumerable<string> Describe(LoomStore store) =>
+        IndexesOf(store)
+            .Select(one => $"{one.Name}{(one.IsBuilt ? " built" : "")}{(one.IsEnforced ? " enforced" : "")}")
+            .Order();
+}
+
+internal sealed class Users : LoomMap<int, User>
+{
+    public Users(ILoomStore store, Action<Users> declare)
+        : base(store, "users") => declare(this);
+
+    public LoomIndex<string, int, User> ByEmail { get; set; } = null!;
+
+    public LoomIndex<int, int, User> ByAge { get; set; } = null!;
+
+    public void Remove(string index) => RemoveIndex(index);
+}

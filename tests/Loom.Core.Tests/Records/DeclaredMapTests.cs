@@ -1,0 +1,215 @@
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.Core.Tests.Records.Application;
+using static Loom.Core.Tests.Records.Shop;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>Versions of an application that declare one map with different indexes run side by side (X7).</summary>
+internal sealed class DeclaredMapTests
+{
+    [Test]
+    public async Task A_deployment_adds_indexes_while_the_old_version_writes()
+    {
+        await using LoomTestStore test = new();
+        await using Application old = await StartAsync(test.StartProcess(), _ => { });
+        await test.Store.CommitAsync(t =>
+            Enumerable.Range(0, 600).ToList().ForEach(key => t.Put(old.Users, key, new User($"u{key}", 1)))
+        );
+
+        await using Application next = await StartAsync(test.StartProcess(), Both);
+        long counted = await test.Store.CommitAsync(async t => await t.Query(next.Users.ByAge.EqualTo(1)).CountAsync());
+        Assert.That(counted, Is.EqualTo(600), "the first query waits for the build");
+        for (int key = 0; key < 20; key++)
+        {
+            await old.Users.PutAsync(key, new User($"new{key}", 2));
+            Assert.That(await next.Users.ByEmail.EqualTo($"new{key}").KeysAsync(), Is.EqualTo(new[] { key }));
+            Assert.That(await next.Users.ByAge.EqualTo(1).CountAsync(), Is.EqualTo(599 - key));
+        }
+
+        Assert.That(
+            () => test.Store.Map<int, User>("users").PutAsync(1, new User("x", 1)),
+            Refused(LoomErrorCode.OutdatedMap),
+            "a script"
+        );
+        await UntilIndexesAsync(test.Store, "age built", "email built");
+        await old.DisposeAsync();
+        await UntilIndexesAsync(test.Store, "age built", "email built enforced");
+        await Wait.UntilAsync(() => test.Store.RawKeys("users/i/.pending/").Length == 0, "no record is pending");
+        Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(1200));
+    }
+
+    [TestCase(null, TestName = "A_pending_record_for_which_the_selector_throws_is_named")]
+    [TestCase(70_000, TestName = "A_pending_record_with_too_large_a_value_is_named")]
+    public async Task A_pending_record_that_cannot_be_indexed_is_named(int? emailLength)
+    {
+        await using LoomTestStore test = new();
+        await using Application old = await StartAsync(test.StartProcess(), _ => { });
+        await using Application next = await StartAsync(test.StartProcess(), users =>
+            users.ByEmail = users.AddIndex("email", user => user.Email!.Trim())
+        );
+        await UntilIndexesAsync(test.Store, "email built");
+
+        await old.Users.PutAsync(1, new User(emailLength is { } length ? new string('x', length) : null, 1));
+        await old.Users.PutAsync(2, new User("bob", 1));
+
+        Assert.That(await next.Users.ByEmail.EqualTo("bob").CountAsync(), Is.EqualTo(1));
+        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is not null, "the problem is noted");
+        Assert.That(IndexesOf(test.Store)[0].Problem, Does.Contain(RecordKey("users", 1)));
+        Assert.That(() => next.Users.ByEmail.RebuildAsync(), Throws.InstanceOf<LoomException>());
+
+        await old.Users.PutAsync(1, new User("ann", 1));
+        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is null, "the problem is gone");
+    }
+
+    [Test]
+    public async Task A_deployment_drops_a_unique_index_only_if_it_says_so()
+    {
+        await using LoomTestStore test = new();
+        await using Application old = await StartAsync(test.StartProcess(), Both);
+        await old.Users.PutAsync(1, new User("ann", 1));
+        await UntilIndexesAsync(test.Store, "age built", "email built enforced");
+
+        await using Application forgetful = await StartAsync(test.StartProcess(), _ => { });
+        Assert.That(
+            () => forgetful.Users.PutAsync(2, new User("ann", 2)),
+            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("RemoveIndex(\"email\")")
+        );
+
+        await using Application next = await StartAsync(test.StartProcess(), users => users.Remove("email"));
+        await next.Users.PutAsync(2, new User("bob", 2));
+        Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
+
+        await old.DisposeAsync();
+        await UntilIndexesAsync(test.Store, "age built");
+
+        // The other index may belong to a service that is only restarting.
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await test.AdvanceAsync(TimeSpan.FromMinutes(11));
+                return IndexesOf(test.Store).Length == 0;
+            },
+            "the unused index is dropped"
+        );
+        Assert.That(test.Store.RawKeys("users/i/"), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_deployment_changes_a_selector_and_no_duplicate_gets_in()
+    {
+        await using LoomTestStore test = new();
+        await using Application old = await StartAsync(test.StartProcess(), Both);
+        await old.Users.PutAsync(1, new User("Ann", 1));
+
+        await using Application next = await StartAsync(test.StartProcess(), users =>
+        {
+            users.ByEmail = users.AddIndex("email", user => user.Email?.ToLowerInvariant(), unique: true);
+            users.AddIndex("age", user => user.Age);
+        });
+        Assert.That(() => next.Users.PutAsync(2, new User("ANN", 1)), Refused(LoomErrorCode.UniqueViolation));
+        await next.Users.PutAsync(2, new User("bob", 1));
+        Assert.That(() => old.Users.PutAsync(3, new User("bob", 1)), Refused(LoomErrorCode.UniqueViolation));
+        Assert.That(await next.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
+
+        await old.DisposeAsync();
+        await UntilIndexesAsync(test.Store, "age built", "email built enforced");
+    }
+
+    /// <summary>The first records show the change before any query. A later one is found by the full comparison.</summary>
+    [Test]
+    public async Task A_change_inside_a_method_that_the_selector_calls_is_noticed([Values(0, 299)] int changed)
+    {
+        await using LoomTestStore test = new();
+        await using (Application old = await StartAsync(test.StartProcess(), users => Through(users, email => email)))
+        {
+            await test.Store.CommitAsync(t =>
+                Enumerable
+                    .Range(0, 300)
+                    .ToList()
+                    .ForEach(key => t.Put(old.Users, key, new User(key == changed ? "Ann" : $"u{key}", 1)))
+            );
+        }
+
+        await using Application next = await StartAsync(test.StartProcess(), users =>
+            Through(users, email => email.ToLowerInvariant())
+        );
+        await Wait.UntilAsync(
+            () => changed == 0 || test.Store.Entries("users").Contains("email=ann"),
+            "the entry is right"
+        );
+        Assert.That(await next.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo(new[] { changed }));
+
+        static void Through(Users users, Func<string, string> normalize) =>
+            users.ByEmail = users.AddIndex("email", user => normalize(user.Email!), unique: true);
+    }
+
+    [Test]
+    public async Task The_application_indexes_a_correction_and_reports_the_duplicate_that_it_makes()
+    {
+        await using LoomTestStore test = new();
+        await test.Store.Map<int, User>("users").PutAsync(1, new User("ann", 1));
+        await test.Store.CorrectAsync("users", 2, """{"Email":"ann","Age":2}""");
+        await using Application app = await StartAsync(test.StartProcess(), Both);
+        await Wait.UntilAsync(
+            () => IndexesOf(test.Store).Any(index => index.Duplicates is not null),
+            "the duplicate is noted"
+        );
+
+        await test.Store.CorrectAsync("users", 2, """{"Email":"bob","Age":2}""");
+        await Wait.UntilAsync(() => test.Store.Entries("users").Contains("email=bob"), "the record is indexed");
+    }
+
+    [Test]
+    public async Task A_build_that_cannot_end_tells_each_query_why()
+    {
+        await using LoomTestStore test = new();
+        await test.Store.Map<int, User>("users").PutAsync(7, new User(null, 1));
+        await using Application app = await StartAsync(test.StartProcess(), users =>
+            users.ByAge = users.AddIndex("length", user => user.Email!.Length)
+        );
+
+        Assert.That(
+            () => app.Users.ByAge.All().KeysAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains(RecordKey("users", 7))
+        );
+        await app.Users.UpdateAsync(7, old => old! with { Email = "ann" });
+    }
+
+    [Test]
+    public async Task A_process_whose_lease_has_ended_announces_itself_again()
+    {
+        await using LoomTestStore test = new();
+        await using Application app = await StartAsync(test.StartProcess(), Both);
+        string[] before = test.Store.RawKeys("users/.processes/");
+        await test.AdvanceAsync(TimeSpan.FromDays(90));
+        await Wait.UntilAsync(() => test.Store.RawKeys("users/.processes/").Except(before).Any(), "it has a new key");
+    }
+
+    [Test]
+    public async Task A_map_is_declared_once()
+    {
+        await using LoomTestStore test = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        LoomBuilder loom = builder.Services.AddLoom().AddMap<int, User>("users").AddMap<long, Item>("users");
+        Assert.That(() => loom.AddMap<int, User>("others"), Throws.InvalidOperationException);
+        builder.Services.UseLoomTestStore(test);
+
+        using IHost host = builder.Build();
+        Assert.That(
+            () => host.Services.GetRequiredService<LoomMap<int, User>>().AddIndex("age", user => user.Age),
+            Throws.InvalidOperationException
+        );
+        Assert.That(() => host.StartAsync(), Throws.InvalidOperationException.With.Message.Contains("declared twice"));
+    }
+
+    private static void Both(Users users)
+    {
+        users.ByEmail = users.AddIndex("email", user => user.Email, unique: true);
+        users.ByAge = users.AddIndex("age", user => user.Age);
+    }
+}

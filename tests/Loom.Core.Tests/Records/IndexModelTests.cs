@@ -1,0 +1,315 @@
+using System.Text;
+using Loom.Store.Records;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.Core.Tests.Records.Shop;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>
+/// A seed draws a type, the indexes of each version of an application, and the operations of all kinds of writers, on three
+/// members whose leader changes. Each query must equal a filter over all records of its revision. At the end the stored
+/// entries must equal what the records say, and the subscriber its map.
+/// </summary>
+internal sealed class IndexModelTests
+{
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, 6 * TestRun.Rounds);
+
+    [TestCaseSource(nameof(Seeds))]
+    [Category(Tier.Slow)]
+    public Task Indexes_and_subscribers_follow_every_writer(int seed) =>
+        (seed % 3) switch
+        {
+            0 => Model<User>.RunAsync(seed, (email, age) => new(email, age), user => (user.Email, user.Age)),
+            1 => Model<Entity>.RunAsync(seed, (email, age) => new(email, age), one => (one.Email, one.Years.Count)),
+            _ => Model<string>.RunAsync(
+                seed,
+                (email, age) => $"{age}{email}",
+                text => (text is [_] ? null : text[1..], text[0] - '0')
+            ),
+        };
+
+    /// <summary>As it is written for EF Core.</summary>
+    internal sealed class Entity
+    {
+        private readonly List<int> years = [];
+
+        public Entity(string? email, int age)
+        {
+            Email = email;
+            years.AddRange(Enumerable.Range(0, age));
+        }
+
+        private Entity() { }
+
+        public string? Email { get; private set; }
+
+        public IReadOnlyCollection<int> Years => years;
+
+        public override bool Equals(object? obj) =>
+            obj is Entity other && Email == other.Email && years.SequenceEqual(other.years);
+
+        public override int GetHashCode() => years.Count;
+    }
+
+    /// <summary>One version of the application's map. All have the unique index, and each draws some of the others.</summary>
+    internal sealed class Drawn<T> : LoomMap<int, T>
+    {
+        public Drawn(ILoomStore store, Func<T, (string? Email, int Age)> parts, Random random)
+            : base(store, "m")
+        {
+            Add("email", "email", value => [parts(value).Email], unique: true);
+            int factor = 1 + random.Next(2);
+            Action[] optional =
+            [
+                () => Add("age", $"{factor} * age", value => [$"{factor * parts(value).Age}"]),
+                () => Add("years", "years", value => Enumerable.Range(0, parts(value).Age).Select(year => $"{year}")),
+                () => Add("even", "even", value => [parts(value).Age % 2 == 0 ? "yes" : null]),
+            ];
+            Array.ForEach([.. optional.Where(_ => random.Next(2) == 0)], add => add());
+        }
+
+        public List<(
+            string Name,
+            LoomIndex<string, int, T> Index,
+            Func<T, IEnumerable<string?>> Select
+        )> Indexes { get; } = [];
+
+        private void Add(string name, string source, Func<T, IEnumerable<string?>> select, bool unique = false) =>
+            Indexes.Add((name, AddListIndex(name, select, unique, source), select));
+    }
+
+    private sealed class Model<T>(LoomTestCluster cluster, Func<string?, int, T> make, Func<T, (string?, int)> parts)
+    {
+        private const int Keys = 12;
+        private const int Steps = 120;
+
+        private int compared;
+
+        public static async Task RunAsync(int seed, Func<string?, int, T> make, Func<T, (string?, int)> parts)
+        {
+            await using LoomTestCluster cluster = new();
+            await new Model<T>(cluster, make, parts).RunAsync(new Random(seed));
+        }
+
+        private static Drawn<T> MapOf(IHost host) => host.Services.GetRequiredService<Drawn<T>>();
+
+        private static async Task StopAsync(IHost host)
+        {
+            await host.StopAsync();
+            host.Dispose();
+        }
+
+        /// <summary>Each writer may meet a taken value, a change of leader, or an index that another version has just dropped.</summary>
+        private static async Task TryAsync(Func<Task> call)
+        {
+            try
+            {
+                await call();
+            }
+            catch (LoomException error)
+                when (error.MayRetryIfIdempotent
+                    || error.Code
+                        is LoomErrorCode.UniqueViolation
+                            or LoomErrorCode.RecordExists
+                            or LoomErrorCode.IndexNotBuilt
+                )
+            {
+                TestContext.Out.WriteLine(error.Message);
+            }
+        }
+
+        private async Task RunAsync(Random random)
+        {
+            Mirror<T> mirror = new();
+            await using IAsyncDisposable subscriber = mirror.Run(cluster["south"].Map<int, T>("m"));
+            IHost last = await StartAsync("east", random);
+            await MapOf(last).PutAsync(0, make("first", 1));
+            Task[] running =
+            [
+                .. cluster.Datacenters.Select(datacenter => ServeAsync(datacenter, new Random(random.Next()))),
+                OperateAsync(new Random(random.Next())),
+            ];
+            await Task.WhenAll(running);
+
+            Drawn<T> map = MapOf(last);
+            LoomStore store = cluster["east"];
+            await CompareAsync(store, map);
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
+                    return (await map.Layout.Indexes.ReadStoredAsync(new Reader(store), default)).Length
+                        == map.Indexes.Count;
+                },
+                "the indexes of the other versions are dropped"
+            );
+            string[] Expected() =>
+                [
+                    .. from record in store.Range(KeyRange.Prefix("m/r/")).KeyValues
+                    let value = LoomSerializer.Json<T>().Deserialize(record.Value)
+                    from index in map.Indexes
+                    from text in index.Select(value).OfType<string>()
+                    select $"{index.Name}={text}",
+                ];
+            await Wait.UntilAsync(
+                () =>
+                    store.RawKeys("m/i/.pending/").Length == 0
+                    && store.Entries("m").Order().SequenceEqual(Expected().Order()),
+                () => $"the entries {string.Join(' ', store.Entries("m"))} to be {string.Join(' ', Expected().Order())}"
+            );
+            await CompareAsync(store, map);
+            await mirror.EqualsAsync(map);
+            Assert.That(compared, Is.GreaterThan(Steps / 4), "most queries have succeeded");
+
+            await map.All().DeleteAsync();
+            Assert.That(store.RawKeys("m/i/"), Is.Empty);
+            await StopAsync(last);
+        }
+
+        private async Task<IHost> StartAsync(string datacenter, Random random)
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddSingleton(parts).AddSingleton(new Random(random.Next()));
+            builder.Services.AddLoom().AddMap<Drawn<T>>().Services.UseLoomTestStore(cluster.StartProcess(datacenter));
+            IHost host = builder.Build();
+            await host.StartAsync();
+            return host;
+        }
+
+        /// <summary>One server, which is deployed anew three times.</summary>
+        private async Task ServeAsync(string datacenter, Random random)
+        {
+            await Task.Yield();
+            for (int version = 0; version < 3; version++)
+            {
+                IHost host = await StartAsync(datacenter, random);
+                ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+                for (int step = 0; step < Steps / 3; step++)
+                {
+                    await TryAsync(() => WriteAsync(store, MapOf(host), random));
+                    await TryAsync(() => step % 3 == 0 ? CompareAsync(store, MapOf(host)) : Task.CompletedTask);
+                }
+
+                await StopAsync(host);
+            }
+        }
+
+        private Task WriteAsync(ILoomStore store, Drawn<T> map, Random random)
+        {
+            int key = random.Next(Keys);
+            int other = (key + 1 + random.Next(Keys - 1)) % Keys;
+            T value = make(random.Next(20) is < 16 and var n ? $"e{n}" : null, random.Next(4));
+            LoomIndex<string, int, T> index = map.Indexes[random.Next(map.Indexes.Count)].Index;
+            return random.Next(10) switch
+            {
+                0 => map.DeleteAsync(key),
+                1 => map.InsertAsync(key, value),
+                2 => map.PutAsync(key, value, TimeSpan.FromSeconds(3)),
+                3 => map.UpdateAsync(key, old => old is null ? value : make(parts(old).Item1, parts(value).Item2)),
+                4 => index.EqualTo("2").DeleteAsync(),
+                5 => index.RebuildAsync(),
+                6 => store.CommitAsync(async t =>
+                {
+                    IReadOnlyDictionary<int, T> both = await map.GetManyAsync([key, other]);
+                    t.Delete(map, key);
+                    t.Delete(map, other);
+                    both.ToList().ForEach(one => t.Put(map, key + other - one.Key, one.Value));
+
+                    // The index shows the transaction its own writes.
+                    await CompareAsync(map, at: null);
+                }),
+                _ => map.PutAsync(key, value),
+            };
+        }
+
+        /// <summary>An operator with the command line, a script, the passing of time, and faults.</summary>
+        private async Task OperateAsync(Random random)
+        {
+            await Task.Yield();
+            for (int step = 0; step < Steps; step++)
+            {
+                int key = random.Next(Keys);
+                LoomStore store = cluster[cluster.Datacenters[random.Next(3)]];
+                T value = make($"fixed{step}", random.Next(4));
+                await TryAsync(() =>
+                    random.Next(12) switch
+                    {
+                        0 => store.DeleteAsync(RecordKey("m", key)),
+                        1 => store.DeleteAsync(KeyRange.Prefix("m/r/0000000000000000001")),
+                        2 => cluster.AdvanceAsync(TimeSpan.FromSeconds(1)),
+                        3 when step % 3 == 0 => ChangeLeaderAsync(),
+                        4 => PutWithoutIndexesAsync(store, key, value),
+                        5 or 6 => store.CorrectAsync(
+                            "m",
+                            key,
+                            Encoding.UTF8.GetString(LoomSerializer.Json<T>().Write(value))
+                        ),
+                        _ => Task.Delay(5),
+                    }
+                );
+            }
+        }
+
+        private static async Task PutWithoutIndexesAsync(LoomStore store, int key, T value) =>
+            await Assert.ThatAsync(
+                () => store.Map<int, T>("m").PutAsync(key, value),
+                Refused(LoomErrorCode.OutdatedMap)
+            );
+
+        private Task ChangeLeaderAsync()
+        {
+            cluster.Cut(cluster.Leader!);
+            cluster.Heal();
+            return Task.CompletedTask;
+        }
+
+        private async Task CompareAsync(ILoomStore store, Drawn<T> map)
+        {
+            // This waits for the builds, which a query at a revision does not.
+            await Task.WhenAll(map.Indexes.Select(one => one.Index.CountAsync().AsTask()));
+            await CompareAsync(map, await store.ReadBarrierAsync());
+            Interlocked.Increment(ref compared);
+        }
+
+        private async Task CompareAsync(Drawn<T> map, Revision? at)
+        {
+            LoomQuery<int, T> At(LoomQuery<int, T> query) => at is { } revision ? query.AtRevision(revision) : query;
+            IReadOnlyList<LoomRecord<int, T>> all = (await At(map.All()).ToPageAsync(100)).Items;
+            string[] emails = [.. all.Select(record => parts(record.Value).Item1).OfType<string>()];
+            RequireSame(emails.Distinct().Count(), emails.Length, "unique emails");
+            foreach (
+                (string name, LoomIndex<string, int, T> index, Func<T, IEnumerable<string?>> select) in map.Indexes
+            )
+            {
+                int[] expected =
+                [
+                    .. all.SelectMany(record =>
+                            select(record.Value).OfType<string>().Select(text => (text, record.Key))
+                        )
+                        .OrderBy(one => one.text, StringComparer.Ordinal)
+                        .Select(one => one.Key),
+                ];
+                RequireSame(string.Join(' ', expected), string.Join(' ', await At(index.All()).KeysAsync()), name);
+                RequireSame(
+                    string.Join(' ', expected.Reverse()),
+                    string.Join(' ', await At(index.All().Descending()).KeysAsync()),
+                    name
+                );
+                RequireSame(expected.Length, await At(index.All()).CountAsync(), name);
+            }
+        }
+
+        /// <summary>NUnit would also count a failure in a run of a transaction that is then repeated.</summary>
+        private static void RequireSame<TResult>(TResult expected, TResult actual, string what)
+        {
+            if (!Equals(expected, actual))
+            {
+                throw new InvalidOperationException($"{what}: expected {expected}, but got {actual}");
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Core.Tests.Records.Shop;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>The values that an index takes and a key does not: lists, DateTime, decimal, and nulls in tuples.</summary>
+internal sealed class IndexValueTests
+{
+    private static readonly DateTime Noon = new(2026, 1, 1, 12, 0, 0, DateTimeKind.Utc);
+
+    [Test]
+    public async Task Values_are_in_their_order()
+    {
+        decimal[] sizes = [1e-28m, 0.09m, 0.1m, 1m, 1.0000000000000000000000000001m, 9.99m, 10m, decimal.MaxValue];
+        await RequireOrderAsync([.. sizes.Select(size => -size).Order(), 0m, .. sizes]);
+        await RequireOrderAsync([DateTime.MinValue, Noon.AddTicks(-1).ToLocalTime(), Noon, DateTime.MaxValue]);
+        await RequireOrderAsync([
+            .. from text in new[] { "", null, "\0", "\u0001", "a" }
+            from number in new int?[] { null, -1, 0 }
+            select (text, number),
+        ]);
+    }
+
+    [Test]
+    public async Task Equal_values_have_one_stored_entry()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<string, int> map = new(store, "m");
+        DateTime unspecified = DateTime.SpecifyKind(Noon, DateTimeKind.Unspecified);
+        map.AddListIndex<decimal>("d", _ => [1.5m, 1.50m, -1.5m, 0m, decimal.Negate(0.0m)]);
+        LoomIndex<(DateTime, string?), string, int> byTime = map.AddListIndex<(DateTime, string?)>("t", _ =>
+            [(Noon, null), (Noon.ToLocalTime(), null), (unspecified, null)]
+        );
+        await map.PutAsync("k", 1);
+
+        string[] expected =
+        [
+            "d=-99999999999999999999999999998.4999999999999999999999999999",
+            "d=00000000000000000000000000000.0000000000000000000000000000",
+            "d=00000000000000000000000000001.5000000000000000000000000000",
+            "t=2026-01-01T12:00:00.0000000Z",
+        ];
+        Assert.That(store.Entries("m"), Is.EqualTo(expected));
+        Assert.That(await byTime.WithLeadingParts(Noon, null).KeysAsync(), Is.EqualTo(new[] { "k" }));
+    }
+
+    [Test]
+    public async Task A_list_has_an_entry_for_each_value_and_a_unique_one_shares_none()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, string?[]> map = new(store, "m");
+        await new LoomMap<int, string?[]>(store, "m").PutAsync(1, ["a", "b", null, "a"]);
+        LoomIndex<string, int, string?[]> byTag = map.AddListIndex("tag", tags => tags, unique: true);
+        Assert.That(await byTag.RebuildAsync(), Is.EqualTo(1));
+        Assert.That(async () => await map.PutAsync(2, ["c", "b"]), Refused(LoomErrorCode.UniqueViolation));
+
+        await store.CommitAsync(t =>
+        {
+            t.Put(map, 1, ["a", "d"]);
+            t.Put(map, 2, ["c", "b"]);
+        });
+        Assert.That(await byTag.All().KeysAsync(), Is.EqualTo(new[] { 1, 2, 2, 1 }));
+        await map.PutAsync(1, []);
+        await map.DeleteAsync(2);
+        Assert.That(store.RawKeys("m/i/"), Is.Empty);
+    }
+
+    private static async Task RequireOrderAsync<TBy>(TBy[] ordered)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> map = new(store, "m");
+        LoomIndex<TBy, int, int> index = map.AddIndex("by", i => ordered[i]);
+
+        // The keys have the opposite order, so equal entries would show.
+        for (int i = 0; i < ordered.Length; i++)
+        {
+            await map.PutAsync(-i, i);
+        }
+
+        Assert.That(await index.All().KeysAsync(), Is.EqualTo(Enumerable.Range(0, ordered.Length).Select(i => -i)));
+        for (int i = 0; i < ordered.Length; i++)
+        {
+            Assert.That(await index.EqualTo(ordered[i]).KeysAsync(), Is.EqualTo(new[] { -i }));
+        }
+    }
+}

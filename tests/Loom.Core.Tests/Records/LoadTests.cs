@@ -1,0 +1,96 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Core.Tests.Records.Shop;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>Goal: a load stores its records in order, and an error never hides that some of them are stored.</summary>
+internal sealed class LoadTests
+{
+    [Test]
+    public async Task A_load_stores_all_records_with_their_entries_and_the_later_of_two_stays()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> users = store.Map<int, User>("users");
+        LoomIndex<string, int, User> byEmail = users.AddIndex("email", user => user.Email!, unique: true);
+
+        long written = await users.LoadAsync([.. Users(2500), new User("last", 2400)], user => user.Age);
+
+        Assert.That(written, Is.EqualTo(2501));
+        Assert.That(await byEmail.CountAsync(), Is.EqualTo(2500));
+        Assert.That(await byEmail.EqualTo("last").KeysAsync(), Is.EqualTo(new[] { 2400 }));
+    }
+
+    [Test]
+    public async Task Large_records_go_in_smaller_transactions()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> users = store.Map<int, User>("users");
+        int[] sizes = [400_000, 1_400_000, 1_400_000];
+
+        await users.LoadAsync(sizes.Select((size, i) => new User(null, i, new string('x', size))), user => user.Age);
+
+        Assert.That(await users.CountAsync(), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task An_error_says_how_many_records_are_stored_and_loading_again_works()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> users = store.Map<int, User>("users");
+        users.AddIndex("email", user => user.Email!, unique: true);
+
+        await Assert.ThatAsync(
+            () => users.LoadAsync([.. Users(5), new User("u1", 5)], user => user.Age),
+            Refused(LoomErrorCode.UniqueViolation)
+        );
+        Assert.That(await users.CountAsync(), Is.Zero);
+
+        await Assert.ThatAsync(
+            () => users.LoadAsync([.. Users(1500), new User("u1", 1500), .. Users(2000)], user => user.Age),
+            Throws
+                .TypeOf<OutcomeUnknownException>()
+                .With.Message.Contains("first 1,000 records are stored")
+                .And.InnerException.TypeOf<UniqueViolationException>()
+        );
+        Assert.That(await users.CountAsync(), Is.EqualTo(1000));
+
+        Assert.That(await users.LoadAsync(Users(1501), user => user.Age), Is.EqualTo(1501));
+    }
+
+    [Test]
+    public async Task A_transaction_with_many_writes_still_reads_the_newest_of_each_key()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> map = store.Map<int, int>("m");
+        Dictionary<int, int> model = [];
+        Random random = new(7);
+
+        await store.CommitAsync(async t =>
+        {
+            for (int step = 1; step < 2000; step++)
+            {
+                int key = random.Next(50);
+                Assert.That(await t.GetAsync(map, key), Is.EqualTo(model.GetValueOrDefault(key)));
+                if (step % 300 == 0)
+                {
+                    t.Delete(KeyRange.Prefix("m/r/"));
+                    model.Clear();
+                }
+                else if (step % 7 == 0)
+                {
+                    t.Delete(map, key);
+                    model.Remove(key);
+                }
+                else
+                {
+                    t.Put(map, key, model[key] = step);
+                }
+            }
+        });
+
+        Assert.That(await map.All().KeysAsync(), Is.EquivalentTo(model.Keys));
+    }
+
+    private static IEnumerable<User> Users(int count) => Enumerable.Range(0, count).Select(i => new User($"u{i}", i));
+}

@@ -1,0 +1,373 @@
+using Loom.Store.Model;
+using Loom.Store.Records;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Core.Tests.Records.Shop;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>No writer can part an index from its records (X6). These maps are not declared in a host.</summary>
+internal sealed class MapDefinitionTests
+{
+    private static readonly User Ann = new("ann", 30);
+
+    /// <summary>Each way to write the record 1 of a map that has no index.</summary>
+    internal static readonly Dictionary<string, Func<ILoomStore, LoomMap<int, User>, Task>> Writes = new()
+    {
+        ["put"] = async (_, map) => await map.PutAsync(1, Ann),
+        ["update"] = async (_, map) => await map.UpdateAsync(1, _ => Ann),
+        ["unchanged"] = async (_, map) => await map.PutIfUnchangedAsync(1, Ann, map.GetRecord(1)!.Revision),
+        ["delete"] = async (_, map) => await map.DeleteAsync(1),
+        ["commit"] = async (store, map) =>
+            await store.CommitAsync(t =>
+            {
+                t.Put("other", 1);
+                t.Put(map, 1, Ann);
+            }),
+        ["commit delete"] = async (store, map) =>
+            await store.CommitAsync(t =>
+            {
+                t.Put("other", 1);
+                t.Delete(map, 1);
+            }),
+    };
+
+    internal static IEnumerable<string> Ways => Writes.Keys;
+
+    /// <summary>The index is stored after the script has made its transaction, so only the store can refuse it.</summary>
+    [TestCaseSource(nameof(Ways))]
+    public async Task A_writer_that_lacks_a_stored_index_cannot_put_and_its_delete_takes_the_entries_along(string way)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await Plain(store).PutAsync(1, new User("bob", 1));
+        (_, LoomIndex<int, int, User> byAge) = Indexed(store);
+        ILoomReplica script = BeforeFirstTransaction(store, async () => await byAge.RebuildAsync());
+        if (way.EndsWith("delete", StringComparison.Ordinal))
+        {
+            await Writes[way](script, Plain(script));
+            Assert.That(store.RawKeys("m/"), Is.Empty);
+            return;
+        }
+
+        Assert.That(
+            () => Writes[way](script, Plain(script)),
+            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("'age'")
+        );
+        Assert.That(await byAge.EqualTo(1).KeysAsync(), Is.EqualTo(new[] { 1 }));
+
+        // As the message advises.
+        Assert.That(await Plain(store).DropIndexAsync("age"), Is.True);
+        Assert.That(store.RawKeys("m/i/"), Is.Empty);
+        await Writes[way](script, Plain(script));
+        Assert.That(Plain(store).Get(1), Is.EqualTo(Ann));
+    }
+
+    [Test]
+    public async Task A_script_cannot_take_the_unique_index_of_a_new_map_out_of_service()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        People people = new(store);
+        await people.Map.PutAsync(1, new User("bob", 1));
+
+        Assert.That(
+            () => store.Map<int, User>("people").PutAsync(2, new User("bob", 2)),
+            Refused(LoomErrorCode.OutdatedMap)
+        );
+        Assert.That(
+            () => store.PutAsync(RecordKey("people", 2), new User("bob", 2)),
+            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("loom map put")
+        );
+        Assert.That(() => store.IncrementAsync(RecordKey("people", 2)), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(() => people.Map.PutAsync(2, new User("bob", 2)), Refused(LoomErrorCode.UniqueViolation));
+        Assert.That(await people.ByEmail.EqualTo("bob").KeysAsync(), Is.EqualTo(new[] { 1 }));
+    }
+
+    [Test]
+    public async Task A_raw_put_beside_a_typed_one_fails_the_commit_at_once()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        People people = await People.FillAsync(store);
+        int runs = 0;
+        Assert.That(
+            () =>
+                store.CommitAsync(t =>
+                {
+                    runs++;
+                    t.Put(people.Map, 1, Ann);
+                    t.Put(RecordKey("people", 2), Ann);
+                }),
+            Refused(LoomErrorCode.OutdatedMap)
+        );
+        Assert.That(runs, Is.LessThan(3));
+    }
+
+    [Test]
+    public async Task Any_delete_of_a_record_frees_its_values([Values("key", "prefix", "lease", "expiry")] string way)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        People people = new(store);
+        LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromSeconds(10));
+        await people.Map.PutAsync(1, Ann, lease.Id);
+        await (
+            way switch
+            {
+                "key" => store.DeleteAsync(RecordKey("people", 1)),
+                "prefix" => store.DeleteAsync(KeyRange.Prefix("people/r/")),
+                "lease" => store.Leases.RevokeAsync(lease.Id),
+                _ => store.PassAsync(node, TimeSpan.FromMinutes(1)),
+            }
+        );
+
+        Assert.That(store.RawKeys(), Is.Empty);
+        await people.Map.PutAsync(2, Ann);
+    }
+
+    [Test]
+    public async Task Only_the_store_writes_entries_and_a_whole_map_can_be_deleted()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        People people = await People.FillAsync(store);
+        string entry = store.RawKeys("people/i/email")[0];
+
+        Assert.That(() => store.DeleteAsync(entry), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(() => store.PutAsync(entry + "1", "1"), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(() => store.DeleteAsync(KeyRange.Prefix("people/i/")), Refused(LoomErrorCode.OutdatedMap));
+        await store.PutAsync("other/i/x", "a key of no map");
+
+        await store.DeleteAsync(KeyRange.Prefix("people/"));
+        await people.Map.PutAsync(1, new User("u10", 1));
+        Assert.That(await people.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
+    }
+
+    [Test]
+    public async Task Keys_that_only_look_like_those_of_indexes_stop_no_replica()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        byte[][] odd =
+        [
+            [.. "x/.indexes/"u8],
+            [.. "x/.indexes//"u8],
+            [.. "x/.indexes/"u8, 0xFF],
+            [.. "x/.indexes/"u8, 0xFE],
+            [.. "/r/"u8],
+        ];
+        await store.PutAsync((byte[])[.. "x/i/.entries/1"u8, 0, 0xFF, 9], new byte[1]);
+        await store.PutAsync("x/r/1", "one");
+        foreach (byte[] key in odd)
+        {
+            await store.PutAsync(key, new byte[1]);
+        }
+
+        PutOperation broken = new("x/r/1"u8.ToArray(), default)
+        {
+            IndexedValues = new byte[] { 1, 0, 0, 0, 0, 0, 0, 0, 0, 9 },
+        };
+        Assert.That(() => store.PutAsync(broken), Refused(LoomErrorCode.InvalidRequest));
+        await store.PutAsync(broken with { IndexedValues = IndexedValues.Correction });
+        await store.DeleteAsync("x/r/1");
+        await store.DeleteAsync(KeyRange.Prefix("x/.indexes/"));
+        Assert.That(store.RawKeys("x/"), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_corrected_record_is_found_by_its_new_values_and_they_are_taken()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        People people = await People.FillAsync(store);
+        await store.CorrectAsync("people", 20, """{"Email":"u99","Age":2}""");
+
+        Assert.That(await people.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 10, 30, 40, 50, 20 }));
+        Assert.That(await people.ByEmail.All().Descending().KeysAsync(), Is.EqualTo(new[] { 20, 50, 40, 30, 10 }));
+        Assert.That(await people.ByEmail.EqualTo("u20").CountAsync(), Is.Zero);
+        Assert.That(await people.ByAge.EqualTo(1).CountAsync(), Is.EqualTo(4));
+        Assert.That(() => people.Map.PutAsync(1, new User("u99", 1)), Refused(LoomErrorCode.UniqueViolation));
+
+        await store.CorrectAsync("people", 30, """{"Email":"u98","Age":2}""");
+        await people.Map.PutAsync(1, new User("u30", 1));
+    }
+
+    [Test]
+    public async Task A_correction_that_cannot_be_read_fails_only_the_queries_that_reach_it()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        People people = await People.FillAsync(store);
+        await store.CorrectAsync("people", 20, """{"Email":7}""");
+
+        Assert.That(() => people.ByEmail.EqualTo("u20").KeysAsync(), Refused(LoomErrorCode.UnreadableRecord));
+        Assert.That(await people.ByEmail.EqualTo("u10").KeysAsync(), Is.EqualTo(new[] { 10 }));
+        await people.Map.PutAsync(1, Ann);
+    }
+
+    [Test]
+    public async Task A_changed_selector_is_another_index_and_a_renamed_parameter_is_not()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> first = Plain(store);
+        first.AddIndex("email", user => user.Email, unique: true);
+        await first.PutAsync(1, new User("Ann", 1));
+
+        LoomMap<int, User> same = Plain(store);
+        same.AddIndex("email", static (User u) => u.Email!, unique: true);
+        await same.PutAsync(2, new User("Bob", 1));
+
+        LoomMap<int, User> map = Plain(store);
+        LoomIndex<string, int, User> byEmail = map.AddIndex(
+            "email",
+            user => user.Email?.ToLowerInvariant(),
+            unique: true
+        );
+        Assert.That(() => byEmail.EqualTo("ann").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(
+            () => map.PutAsync(3, Ann),
+            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("_.Email?.ToLowerInvariant()")
+        );
+
+        Assert.That(await byEmail.RebuildAsync(), Is.EqualTo(2));
+        Assert.That(store.Entries("m"), Is.EqualTo(new[] { "email=ann", "email=bob" }));
+        Assert.That(() => map.PutAsync(3, Ann), Refused(LoomErrorCode.UniqueViolation));
+    }
+
+    [TestCase("u => u.Name + \" \" + u.u", "_.Name+\" \"+_.u")]
+    [TestCase("u => u.A != null ? !u.B : u.C!.D", "_.A!=null?!_.B:_.C.D")]
+    [TestCase("Keys.Of", "Keys.Of")]
+    public void The_text_of_a_selector_loses_only_what_cannot_change_its_result(string source, string kept) =>
+        Assert.That(IndexLayout.Normalize(source), Is.EqualTo(kept));
+
+    [Test]
+    public async Task A_query_does_not_pass_over_an_entry_that_its_selector_no_longer_gives()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        int factor = 1;
+        LoomMap<int, User> map = Plain(store);
+        LoomIndex<int, int, User> byAge = map.AddIndex("age", user => factor * user.Age);
+        await map.PutAsync(1, Ann);
+        factor = 12;
+
+        Assert.That(
+            () => byAge.All().KeysAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("RebuildAsync")
+        );
+        Assert.That(await byAge.RebuildAsync(), Is.EqualTo(1));
+        Assert.That(await byAge.EqualTo(360).KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await byAge.RebuildAsync(), Is.Zero);
+    }
+
+    [Test]
+    public async Task An_index_on_a_default_that_differs_at_each_read_is_refused_until_that_is_stored()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await Plain(store).PutAsync(1, Ann);
+        LoomMap<int, WithToken> map = new(store, "m");
+        LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token);
+        Assert.That(
+            () => byToken.RebuildAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("UpdateAsync(key, old => old)")
+        );
+
+        await map.UpdateAsync(1, old => old);
+        await byToken.RebuildAsync();
+        Assert.That(await byToken.EqualTo(map.Get(1)!.Token).KeysAsync(), Is.EqualTo(new[] { 1 }));
+    }
+
+    [Test]
+    public async Task A_rebuild_lists_all_duplicates_and_queries_find_them()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        string[] emails = ["a", "b", "a", "c", "b", "a"];
+        await store.CommitAsync(t =>
+            emails
+                .Index()
+                .ToList()
+                .ForEach(one => t.Put(store.Map<int, User>("people"), one.Index, new User(one.Item, 1)))
+        );
+        People people = new(store);
+        await people.ByAge.RebuildAsync();
+
+        UniqueViolationException error = (
+            await Assert.ThrowsAsync<UniqueViolationException>(() => people.ByEmail.RebuildAsync())
+        )!;
+        Assert.That(error.Duplicates, Is.EqualTo(new[] { new[] { 0, 2, 5 }, [1, 4] }));
+        Assert.That(await people.ByEmail.EqualTo("b").KeysAsync(), Is.EqualTo(new[] { 1, 4 }));
+        Assert.That(() => people.Map.PutAsync(9, new User("b", 1)), Refused(LoomErrorCode.UniqueViolation));
+
+        await people.Map.UpdateAsync(2, old => old! with { Age = 5 });
+        await people.Map.UpdateAsync(2, old => old! with { Email = "d" });
+        await people.Map.GreaterThan(3).DeleteAsync();
+        Assert.That(await people.ByEmail.RebuildAsync(), Is.Zero);
+    }
+
+    [Test]
+    public async Task A_map_that_gets_a_record_during_the_first_write_is_not_taken_for_new([Values] bool commits)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomReplica slow = BeforeFirstTransaction(store, async () => await Plain(store).PutAsync(9, Ann));
+        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(slow);
+        Assert.That(await Indexed(store).ByAge.CountAsync(), Is.Zero, "an empty map needs no build");
+
+        Assert.That(
+            () => commits ? slow.CommitAsync(t => t.Put(map, 1, Ann)) : map.PutAsync(1, Ann),
+            Refused(LoomErrorCode.IndexNotBuilt)
+        );
+        Assert.That(
+            async () => await byAge.CountAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("RebuildAsync")
+        );
+        await byAge.RebuildAsync();
+        await map.PutAsync(1, Ann);
+        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 1, 9 }));
+    }
+
+    [Test]
+    public async Task A_rebuild_that_a_drop_overtakes_fails_and_leaves_nothing([Values] bool definesAgain)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await Plain(store).PutAsync(1, Ann);
+        bool hasDropped = false;
+        ILoomReplica slow = OtherProcess.Of(store, _ =>
+        {
+            if (!hasDropped && store.Entries("m").Length > 0)
+            {
+                hasDropped = true;
+                KeyValue definition = store.Range(KeyRange.Prefix("m/.indexes/")).KeyValues[0];
+                Outside(() => Plain(store).DropIndexAsync("age"));
+                Outside(() => definesAgain ? store.PutAsync(definition.Key, definition.Value) : Task.CompletedTask);
+            }
+        });
+
+        Assert.That(() => Indexed(slow).ByAge.RebuildAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(store.RawKeys("m/i/"), Is.Empty);
+        Assert.That(async () => await Indexed(store).ByAge.CountAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+    }
+
+    [Test]
+    public async Task A_put_is_one_call_and_reads_nothing([Values] bool hasIndex)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        List<string> calls = [];
+        ILoomReplica process = OtherProcess.Of(store, calls.Add);
+        LoomMap<int, User> map = hasIndex ? Indexed(process).Map : Plain(process);
+        await map.PutAsync(1, new User("bob", 1));
+        calls.Clear();
+
+        await map.PutAsync(1, Ann);
+        Assert.That(calls, Is.EqualTo(new[] { nameof(store.TransactAsync) }));
+        Assert.That(
+            store.RawKeys(),
+            Has.Length.EqualTo(hasIndex ? 3 : 1),
+            "the record, its entry, and the list of its entries"
+        );
+    }
+
+    internal static LoomMap<int, User> Plain(ILoomStore store) => new(store, "m");
+
+    private static (LoomMap<int, User> Map, LoomIndex<int, int, User> ByAge) Indexed(ILoomStore store)
+    {
+        LoomMap<int, User> map = Plain(store);
+        return (map, map.AddIndex("age", user => user.Age));
+    }
+
+    internal sealed class WithToken
+    {
+        public Guid Token { get; set; } = Guid.NewGuid();
+    }
+}

@@ -1,0 +1,145 @@
+using System.Text.Json.Serialization;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>Goal: a query or an index that is written from habit is right, or is refused with advice that works.</summary>
+internal sealed class QueryHabitTests
+{
+    [Test]
+    public async Task Pages_in_a_transaction_do_not_meet_a_record_again_that_the_loop_has_moved()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> prices = store.Map<int, int>("prices");
+        LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
+        await store.CommitAsync(t => Enumerable.Range(0, 25).ToList().ForEach(key => t.Put(prices, key, key)));
+
+        await store.CommitAsync(async t =>
+        {
+            t.Put(prices, 25, 25);
+            string? cursor = null;
+            do
+            {
+                LoomPage<int, int> page = await t.Query(byPrice.All()).ToPageAsync(10, cursor);
+                foreach (LoomRecord<int, int> record in page.Items.Where(one => one.Key % 5 == 0))
+                {
+                    t.Put(prices, record.Key, record.Value + 1000);
+                }
+
+                cursor = page.NextCursor;
+            } while (cursor is not null);
+        });
+
+        Assert.That(await prices.All().SumAsync(price => price), Is.EqualTo((25 * 26 / 2) + (6 * 1000)));
+    }
+
+    [Test]
+    public async Task An_old_cursor_in_a_transaction_neither_loses_an_update_nor_brings_a_record_back(
+        [Values] bool usesIndex
+    )
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> prices = store.Map<int, int>("prices");
+        LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
+        LoomQuery<int, int> query = usesIndex ? byPrice.All() : prices.All();
+        await prices.LoadAsync([1, 2, 3], price => price);
+        string? cursor = (await query.ToPageAsync(1)).NextCursor;
+        await prices.DeleteAsync(2);
+        await prices.PutAsync(3, 30);
+
+        await store.CommitAsync(async t =>
+        {
+            foreach (LoomRecord<int, int> record in (await query.ToPageAsync(5, cursor)).Items)
+            {
+                t.Put(prices, record.Key, record.Value + 100);
+            }
+        });
+
+        Assert.That((await prices.All().ToPageAsync(5)).Items.Select(record => record.Value), Is.EqualTo([1, 130]));
+    }
+
+    [Test]
+    public async Task A_cursor_of_the_other_direction_is_refused()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> map = store.Map<int, int>("m");
+        await map.PutAsync(1, 1);
+        await map.PutAsync(2, 2);
+        string? cursor = (await map.All().Descending().ToPageAsync(1)).NextCursor;
+
+        await Assert.ThatAsync(async () => await map.All().ToPageAsync(1, cursor), Throws.ArgumentException);
+        Assert.That((await map.All().Descending().ToPageAsync(1, cursor)).Items[0].Key, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_selector_of_a_member_that_is_not_stored_is_refused()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
+        loans.AddIndex("hint", loan => loan.Hint);
+
+        await Assert.ThatAsync(
+            () => loans.PutAsync(1, new Loan { Hint = "h" }),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("only members that are stored")
+        );
+        Assert.That(await loans.CountAsync(), Is.Zero);
+    }
+
+    [Test]
+    public async Task The_advice_for_null_and_for_an_anonymous_type_works()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
+        LoomIndex<string, int, Loan> byReturn = loans.AddIndex("returned", loan => loan.Returned!);
+        Assert.That(
+            () => byReturn.EqualTo(null!),
+            Throws.ArgumentNullException.With.Message.Contains("Returned is null")
+        );
+        Assert.That(
+            () => loans.AddIndex("both", loan => new { loan.Title, loan.Returned }),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Write a tuple")
+        );
+
+        LoomIndex<bool, int, Loan> open = loans.AddIndex("open", loan => loan.Returned is null);
+        LoomIndex<(string, string?), int, Loan> both = loans.AddIndex("both", loan => (loan.Title, loan.Returned));
+        await loans.PutAsync(1, new Loan());
+        Assert.That(await open.EqualTo(true).CountAsync(), Is.EqualTo(1));
+        Assert.That(await both.EqualTo(("t", null)).CountAsync(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_transaction_writes_a_fenced_map_only_under_its_fence()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        FencedStore fence = new(store, new FencingToken(0, await store.PutAsync("lock", 1), "lock"u8.ToArray()));
+        LoomMap<int, int> map = store.Map<int, int>("m").WithFence(fence);
+        Func<LoomTransaction, Task>[] writes =
+        [
+            t => Task.Run(() => t.Insert(map, 1, 1)),
+            t => Task.Run(() => t.Put(map, 1, 2)),
+            t => Task.Run(() => t.Put(map, 1, 2, TimeSpan.FromDays(1))),
+            t => t.UpdateAsync(map, 1, old => old + 1),
+            t => t.Query(map.All()).DeleteAsync(),
+            t => Task.Run(() => t.Delete(map, 1)),
+        ];
+        foreach (Func<LoomTransaction, Task> write in writes)
+        {
+            await Assert.ThatAsync(
+                () => store.CommitAsync(write),
+                Throws.InvalidOperationException.With.Message.Contains("Call CommitAsync on the fence")
+            );
+            await fence.CommitAsync(write);
+        }
+    }
+
+    internal sealed class Loan
+    {
+        public string Title { get; set; } = "t";
+
+        public string? Returned { get; set; }
+
+        [JsonIgnore]
+        public string Hint { get; set; } = "";
+    }
+}

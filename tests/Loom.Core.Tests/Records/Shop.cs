@@ -1,0 +1,169 @@
+using System.Text;
+using System.Text.Json.Serialization;
+using Loom.Raft;
+using Loom.Store.Commands;
+using Loom.Store.Model;
+using Loom.TestSupport;
+using NUnit.Framework;
+using NUnit.Framework.Constraints;
+
+namespace Loom.Core.Tests.Records;
+
+public sealed record Item(string Name, int Count);
+
+public sealed record User(string? Email, int Age, string Notes = "");
+
+[JsonSerializable(typeof(Item))]
+internal sealed partial class ShopJson : JsonSerializerContext;
+
+/// <summary>What the tests of typed records share.</summary>
+internal static class Shop
+{
+    public static RaftException Unknown => new(RaftErrorCode.DeadlineExceeded, "lost", WriteOutcome.Unknown);
+
+    public static Constraint Refused(LoomErrorCode code) =>
+        Throws
+            .InstanceOf<LoomException>()
+            .With.Property(nameof(LoomException.Code))
+            .EqualTo(code)
+            .And.Property(nameof(LoomException.Outcome))
+            .EqualTo(WriteOutcome.NotApplied);
+
+    public static async Task<List<TKey>> KeysAsync<TKey, TValue>(this LoomQuery<TKey, TValue> query)
+    {
+        List<TKey> keys = [];
+        await foreach (LoomRecord<TKey, TValue> record in query)
+        {
+            keys.Add(record.Key);
+        }
+
+        return keys;
+    }
+
+    /// <summary>All keys but those of the definitions of maps, which outlive the records.</summary>
+    public static string[] RawKeys(this ILoomReplica store, string prefix = "") =>
+        [
+            .. store
+                .Range(new RangeQuery(KeyRange.Prefix(prefix)))
+                .KeyValues.Select(p => Encoding.UTF8.GetString(p.Key.Span))
+                .Where(key => !key.Contains("/.indexes/") && !key.EndsWith("/.version", StringComparison.Ordinal)),
+        ];
+
+    /// <summary>The stored entries of a map, each as <c>index=value</c>.</summary>
+    public static string[] Entries(this ILoomReplica store, string map) =>
+        [
+            .. from key in store.RawKeys($"{map}/i/")
+            let parts = key[(map.Length + 3)..].Split('/', 2)
+            where !parts[0].StartsWith('.')
+            select $"{IndexDefinition.NameOf(parts[0])}={parts[1].Split('\0')[0]}",
+        ];
+
+    /// <summary>Writes a record as <c>loom map put</c> does.</summary>
+    public static Task CorrectAsync(this ILoomStore store, string map, int key, string json) =>
+        store.PutAsync(
+            new PutOperation(Encoding.UTF8.GetBytes(RecordKey(map, key)), Encoding.UTF8.GetBytes(json))
+            {
+                IndexedValues = IndexedValues.Correction,
+            }
+        );
+
+    public static string RecordKey(string map, int key) => $"{map}/r/{key:d20}";
+
+    /// <summary>Moves cluster time, and ends the leases that are due then.</summary>
+    public static async Task PassAsync(this LoomStore store, ImmediateNode node, TimeSpan time)
+    {
+        node.ClusterTime += time.Ticks * 100;
+        long[] leases = [.. (await store.Leases.ListAsync()).Ids.Select(id => id.Number).Order()];
+        await store.Replica.ProposeAsync(new LeaseExpireCommand(node.Status.Term, leases), CancellationToken.None);
+    }
+
+    /// <summary>Runs an action to its end, as a caller that has no part in the running transaction.</summary>
+    public static void Outside(Func<Task> action)
+    {
+        Task running;
+        using (ExecutionContext.SuppressFlow())
+        {
+            running = Task.Run(action);
+        }
+
+        running.GetAwaiter().GetResult();
+    }
+
+    /// <summary>Runs an action once, right before the next transaction of a process.</summary>
+    public static ILoomReplica BeforeFirstTransaction(ILoomReplica store, Func<Task> action)
+    {
+        int calls = 0;
+        return OtherProcess.Of(store, call =>
+        {
+            if (call == nameof(ILoomReplica.TransactAsync) && calls++ == 0)
+            {
+                action().GetAwaiter().GetResult();
+            }
+        });
+    }
+}
+
+/// <summary>A map with two indexes, as one process has it.</summary>
+internal sealed class People
+{
+    public People(ILoomReplica store)
+    {
+        Store = store;
+        Map = new LoomMap<int, User>(store, "people");
+        ByEmail = Map.AddIndex("email", user => user.Email, unique: true);
+        ByAge = Map.AddIndex("age", user => user.Age);
+    }
+
+    public ILoomReplica Store { get; }
+
+    public LoomMap<int, User> Map { get; }
+
+    public LoomIndex<string, int, User> ByEmail { get; }
+
+    public LoomIndex<int, int, User> ByAge { get; }
+
+    /// <summary>The key "n" is 1. The records 10 to 50 have the age 1.</summary>
+    public static async Task<People> FillAsync(ILoomReplica store)
+    {
+        People people = new(store);
+        await store.PutAsync("n", 1);
+        for (int key = 10; key <= 50; key += 10)
+        {
+            await people.Map.PutAsync(key, new User($"u{key}", 1, new string('x', key == 30 ? 600 : 0)));
+        }
+
+        return people;
+    }
+}
+
+/// <summary>The same store as another process has it: with its own queues, leases and blocks of ids.</summary>
+internal sealed class OtherProcess(ILoomReplica store, Action<string>? before) : ForwardingStore(store)
+{
+    /// <summary>If not 0, a range read returns the keys as of this revision, until the next barrier or transaction.</summary>
+    public long BehindAt { get; set; }
+
+    public static ILoomReplica Of(ILoomReplica store, Action<string>? before = null) => new OtherProcess(store, before);
+
+    public override RangeResult Range(RangeQuery query) => AsIfBehind(base.Range(Behind(query)));
+
+    public override async ValueTask<RangeResult> RangeAsync(
+        RangeQuery query,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken = default
+    ) => AsIfBehind(await base.RangeAsync(Behind(query), consistency, cancellationToken));
+
+    protected override void OnCall(string name)
+    {
+        before?.Invoke(name);
+        if (name is nameof(ReadBarrierAsync) or nameof(TransactAsync))
+        {
+            BehindAt = 0;
+        }
+    }
+
+    private RangeQuery Behind(RangeQuery query) =>
+        BehindAt == 0 ? query : query with { Revision = new Revision(BehindAt) };
+
+    private RangeResult AsIfBehind(RangeResult result) =>
+        BehindAt == 0 ? result : result with { Revision = new Revision(BehindAt) };
+}
