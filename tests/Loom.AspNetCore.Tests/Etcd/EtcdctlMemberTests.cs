@@ -53,7 +53,7 @@ internal sealed partial class EtcdctlMemberTests
 
         Assert.That(Ctl("member", "remove", IdOf("n1")), Does.Contain(" removed from cluster "));
         Assert.That(await second.WaitForExitAsync(), Is.Not.Zero);
-        Assert.That(second.Error, Does.Contain("not a member").And.Not.Contain("damaged"));
+        Assert.That(second.Error, Does.Match("not a member.* any more").And.Not.Contain("damaged"));
         Assert.That(second.Error, Does.Not.Contain("Corruption").And.Not.Contain("crit:"), "a removal is no fault");
         Assert.That(Ctl(true, "member", "remove", "99"), Does.Contain("etcdserver: member not found"));
         Assert.That(Ctl("put", "k", "w"), Is.EqualTo("OK\n"));

@@ -51,7 +51,7 @@ public sealed class FirstFlagsTests
         Assert.That(
             ended,
             ErrorCode
-                .Is(RaftErrorCode.Stopped)
+                .Is(RaftErrorCode.Failed)
                 .And.Message.Contains("second cluster")
                 .And.Message.Contains("Keep this directory")
         );

@@ -28,7 +28,7 @@ public sealed class LastCopyTests
         foreach (MemberProcess member in old)
         {
             Assert.That(await member.WaitForExitAsync(), Is.Not.Zero);
-            Assert.That(member.Error, Does.Contain("old cluster"));
+            Assert.That(member.Error, Does.Contain("belongs to an old cluster"));
             Assert.That(
                 runAlready || !member.Error.Contains("ready:", StringComparison.Ordinal),
                 "it serves no client first"

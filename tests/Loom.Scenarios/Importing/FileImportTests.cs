@@ -81,7 +81,7 @@ public sealed class FileImportTests
 
         run = await cluster.ImportAsync(file);
         Assert.That(run.Code, Is.EqualTo(1));
-        Assert.That(run.Error, Does.Contain("has data"));
+        Assert.That(run.Error, Does.Contain("has data: revision"));
         await cluster.AssertEqualAsync(etcd, compacted);
     }
 

@@ -122,7 +122,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
 
         Assert.That(taken!.Code, Is.EqualTo(LoomErrorCode.TargetExists));
         Assert.That(unconfirmed!.Message, Does.Contain("is not confirmed"));
-        Assert.That(stale!.Message, Does.Contain("another backup"));
+        Assert.That(stale!.Message, Does.Contain("just written"));
         Assert.That(await storage.NamesAsync(), Is.EqualTo(new[] { "one" }));
         Assert.That(await storage.GetAsync("one"), Is.EqualTo(first));
     }

@@ -305,7 +305,7 @@ internal sealed class SnapshotTests
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.Corruption)
-                .And.Message.Contains("live keys")
+                .And.Message.Contains("live keys come to")
         );
     }
 
