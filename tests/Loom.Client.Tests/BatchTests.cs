@@ -15,7 +15,7 @@ namespace Loom.Client.Tests;
 internal sealed class BatchTests
 {
     private readonly string name = Guid.NewGuid().ToString("N");
-    private readonly TestServer server = SharedCluster.Follower;
+    private readonly TestServer server = SharedServers.Follower;
     private LoomClient client = null!;
     private Revision written;
     private int requestsBefore;

@@ -36,7 +36,7 @@ internal sealed class BurstTests
     [Category(Tier.Slow)]
     public async Task Each_call_returns_to_its_caller_while_the_server_has_not_responded()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/burst");
         LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value);
@@ -85,7 +85,7 @@ internal sealed class BurstTests
     [Category(Tier.Slow)]
     public async Task A_page_takes_one_round_trip_and_by_an_index_two()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/pages");
         LoomIndex<int, int, int> backwards = map.AddIndex("backwards", value => -value);
@@ -109,7 +109,7 @@ internal sealed class BurstTests
     [Test]
     public async Task The_newest_twenty_and_fifty_records_of_one_value_take_two_requests_each()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/lists");
         LoomIndex<int, int, int> byFifty = map.AddIndex("fifty", value => value / 50);
@@ -128,7 +128,7 @@ internal sealed class BurstTests
     [Test]
     public async Task A_transfer_takes_one_request_for_each_record_that_it_reads_and_one_for_its_commit()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/accounts");
         map.AddIndex("balance", balance => balance);
@@ -151,7 +151,7 @@ internal sealed class BurstTests
     [Category(Tier.Slow)]
     public async Task A_load_takes_at_most_two_requests_for_a_thousand_records()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/loaded");
         map.AddIndex("value", value => value);
@@ -167,7 +167,7 @@ internal sealed class BurstTests
     [Test]
     public async Task A_put_after_a_read_keeps_unknown_members_without_another_request()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         await client.PutAsync(name, """{"Item1":1,"Later":2}""");
 
@@ -181,7 +181,7 @@ internal sealed class BurstTests
     [Category(Tier.Slow)]
     public async Task Puts_with_a_time_to_live_take_one_call_each_and_share_their_lease()
     {
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         await client.PutAsync(name + "/session", "open");
 
@@ -197,7 +197,7 @@ internal sealed class BurstTests
     [Test]
     public async Task A_read_that_would_block_is_refused_and_its_advice_works()
     {
-        await using LoomClient client = SharedCluster.Follower.Connect();
+        await using LoomClient client = SharedServers.Follower.Connect();
         LoomMap<string, int> map = client.Map<string, int>(name + "/refused");
         await map.PutAsync("n", 1);
 

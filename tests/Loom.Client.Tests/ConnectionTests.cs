@@ -15,7 +15,7 @@ internal sealed class ConnectionTests
     public async Task A_local_read_waits_for_the_newest_revision_that_the_client_has_seen()
     {
         byte[] key = NewKey();
-        await using LoomClient client = SharedCluster.Observer.Connect();
+        await using LoomClient client = SharedServers.Observer.Connect();
         Revision written = await client.PutAsync(key, Bytes("old"));
         Assert.That(client.Calls.Core.Seen.Number, Is.EqualTo(written.Number));
 
@@ -23,7 +23,7 @@ internal sealed class ConnectionTests
         client.Calls.Core.Seen.Raise(written.Number + 1);
         ValueTask<RangeResult> read = client.RangeAsync(KeyRange.Single(key), ReadConsistency.Local);
         await client.Auth.RequireUserAsync();
-        await SharedCluster.Follower.Store.PutAsync(key, Bytes("new"));
+        await SharedServers.Follower.Store.PutAsync(key, Bytes("new"));
 
         Assert.That((await read).Revision, Is.GreaterThan(written));
     }
@@ -33,7 +33,7 @@ internal sealed class ConnectionTests
     public async Task A_quiet_watch_goes_on_at_another_server_although_its_last_event_is_compacted()
     {
         byte[] key = NewKey();
-        TestServer home = SharedCluster.Observer;
+        TestServer home = SharedServers.Observer;
         using Relay relay = new(home.Endpoint);
         await using LoomClient client = home.Connect(options =>
             (options.Endpoints, options.FollowMembers, options.Datacenter) = ([relay.Endpoint], true, "edge")
@@ -55,7 +55,7 @@ internal sealed class ConnectionTests
     public async Task A_watch_that_breaks_repeats_no_event_and_loses_no_delete_to_a_compaction()
     {
         byte[] key = NewKey();
-        TestServer server = SharedCluster.Follower;
+        TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         Revision first = await client.PutAsync(key, Bytes("1"));
         Loom.Client.Protos.Etcd.WatchCreateRequest request = new()
@@ -108,7 +108,7 @@ internal sealed class ConnectionTests
         await using TestServer stranger = await new TestServer().StartAsync();
         int port = FreePorts.Take();
         await using LoomClient client = stranger.Connect(options => options.Endpoints = [$"127.0.0.1:{port}"]);
-        using (new Relay(SharedCluster.Follower.Endpoint, port))
+        using (new Relay(SharedServers.Follower.Endpoint, port))
         {
             await client.PutAsync(NewKey(), Bytes("1"));
         }
@@ -137,9 +137,9 @@ internal sealed class ConnectionTests
             await Wait.UntilAsync(() => servers.Server is not null);
         }
 
-        using Relay taken = new(SharedCluster.Follower.Endpoint, port);
+        using Relay taken = new(SharedServers.Follower.Endpoint, port);
         servers.Server?.Check();
-        await Wait.UntilAsync(() => servers.Cluster == SharedCluster.Follower.Store.Status.Raft.ClusterId);
+        await Wait.UntilAsync(() => servers.Cluster == SharedServers.Follower.Store.Status.Raft.ClusterId);
 
         await client.PutAsync(NewKey(), Bytes("1"));
     }
@@ -165,7 +165,7 @@ internal sealed class ConnectionTests
     [Test]
     public async Task The_end_of_a_client_ends_its_watches_and_refuses_new_calls()
     {
-        LoomClient client = SharedCluster.Follower.Connect();
+        LoomClient client = SharedServers.Follower.Connect();
         Task watching = FirstAsync(client.WatchAsync(NewKey()), 1);
 
         await client.DisposeAsync();

@@ -12,7 +12,7 @@ internal sealed class FirstGuessTests
     [Test]
     public async Task Connecting_fails_at_once_where_the_constructor_would_fail_at_the_first_call()
     {
-        await using LoomClient client = await LoomClient.ConnectAsync(SharedCluster.Follower.Endpoint);
+        await using LoomClient client = await LoomClient.ConnectAsync(SharedServers.Follower.Endpoint);
         Assert.That(await client.ExistsAsync($"{Guid.NewGuid():N}"), Is.False);
 
         LoomClientOptions nowhere = new()
@@ -35,7 +35,7 @@ internal sealed class FirstGuessTests
         Action[] steps =
         [
             () => services.AddHealthChecks().AddLoom(),
-            () => services.AddLoomClient(SharedCluster.Follower.Endpoint),
+            () => services.AddLoomClient(SharedServers.Follower.Endpoint),
         ];
         Array.ForEach(isCheckFirst ? steps : [steps[1], steps[0]], step => step());
         await using ServiceProvider provider = services.BuildServiceProvider();
@@ -52,7 +52,7 @@ internal sealed class FirstGuessTests
     public async Task The_JSON_options_of_a_store_count_for_keys_maps_transactions_and_jobs()
     {
         string name = Guid.NewGuid().ToString("N");
-        await using LoomClient store = SharedCluster.Follower.Connect(options =>
+        await using LoomClient store = SharedServers.Follower.Connect(options =>
             options.JsonOptions = JsonSerializerOptions.Web
         );
         Item pear = new("pear");

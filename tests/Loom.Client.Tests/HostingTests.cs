@@ -19,7 +19,7 @@ internal sealed class HostingTests
     public async Task A_host_has_a_client_with_a_health_check()
     {
         HostApplicationBuilder builder = NewBuilder(
-            ("Endpoints", SharedCluster.Follower.Endpoint),
+            ("Endpoints", SharedServers.Follower.Endpoint),
             ("RequestTimeout", "2m")
         );
 
@@ -49,7 +49,7 @@ internal sealed class HostingTests
     [Test]
     public async Task A_program_without_a_host_makes_its_own_client()
     {
-        string[] endpoints = [SharedCluster.Follower.Endpoint];
+        string[] endpoints = [SharedServers.Follower.Endpoint];
         CancellationToken ct = CancellationToken.None;
 
         // on the page
@@ -92,7 +92,7 @@ internal sealed class HostingTests
     [Test]
     public async Task A_client_at_a_peer_port_says_so()
     {
-        string peer = SharedCluster.Follower.Store.Cluster.Members[0].PeerUrls[0];
+        string peer = SharedServers.Follower.Store.Cluster.Members[0].PeerUrls[0];
         await using LoomClient client = new(
             new() { Endpoints = [peer], RequestTimeout = TimeSpan.FromMilliseconds(500) }
         );
@@ -107,7 +107,7 @@ internal sealed class HostingTests
     public async Task An_observer_at_a_client_port_says_so()
     {
         await using LoomStore observer = await LoomStore.OpenAsync(
-            new() { Seeds = [$"http://{SharedCluster.Follower.Endpoint}"] }
+            new() { Seeds = [$"http://{SharedServers.Follower.Endpoint}"] }
         );
 
         await Wait.UntilAsync(() =>

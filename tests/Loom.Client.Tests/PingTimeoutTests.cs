@@ -38,7 +38,7 @@ internal sealed class PingTimeoutTests
         Assert.That(pings.For(TimeSpan.Zero), Is.EqualTo(PingTimeout.Shortest));
 
         // Only the old connection is silent, so the server responds to the client's check on a new one.
-        using Relay alive = new(SharedCluster.Follower.Endpoint);
+        using Relay alive = new(SharedServers.Follower.Endpoint);
         await Wait.UntilAsync(
             async () =>
             {
@@ -51,7 +51,7 @@ internal sealed class PingTimeoutTests
 
     private static async Task SuspectAsync(PingTimeout pings, Action<Relay> silence)
     {
-        using Relay relay = new(SharedCluster.Follower.Endpoint);
+        using Relay relay = new(SharedServers.Follower.Endpoint);
         await SuspectAsync(pings, relay, silence);
     }
 

@@ -16,7 +16,7 @@ internal sealed class SessionTests : IDisposable
     private static readonly ByteString Secret = ByteString.CopyFromUtf8("sixteen bytes...");
 
     private readonly byte[] key = Bytes($"{Guid.NewGuid()}");
-    private readonly TestServer server = SharedCluster.Follower;
+    private readonly TestServer server = SharedServers.Follower;
     private readonly List<GrpcChannel> channels = [];
 
     public void Dispose()
@@ -47,7 +47,7 @@ internal sealed class SessionTests : IDisposable
     public async Task A_write_applies_once_when_it_is_repeated_at_an_observer_under_a_new_leader()
     {
         using Relay first = new(server.Endpoint),
-            second = new(SharedCluster.Observer.Endpoint);
+            second = new(SharedServers.Observer.Endpoint);
         await using LoomClient client = server.Connect(options =>
             (options.Endpoints, options.Datacenter) = (
                 [first.Endpoint, second.Endpoint],
@@ -72,7 +72,7 @@ internal sealed class SessionTests : IDisposable
     [Test]
     public async Task The_same_write_at_all_servers_at_once_applies_once()
     {
-        Data.DataClient[] all = [.. SharedCluster.Voters.Append(SharedCluster.Observer).Select(Raw)];
+        Data.DataClient[] all = [.. SharedServers.Voters.Append(SharedServers.Observer).Select(Raw)];
         long session = await OpenAsync(all[0]);
 
         for (long sequence = 1; sequence <= 20; sequence++)
@@ -187,7 +187,7 @@ internal sealed class SessionTests : IDisposable
         Wait.UntilAsync(async () =>
         {
             foreach (
-                TestServer leader in SharedCluster.Voters.Where(voter =>
+                TestServer leader in SharedServers.Voters.Where(voter =>
                     voter != next && voter.Store.Status.Raft.Role == ReplicaRole.Leader
                 )
             )

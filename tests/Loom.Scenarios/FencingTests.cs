@@ -26,7 +26,7 @@ public sealed class FencingTests
         {
             // Stopped between its look and its write; another one holds the lock and writes; then it goes on.
             Write first = await scene.WritesAsync(Some, _ => true);
-            HolderProcess stopped = scene.Named(first.Holder);
+            MemberProcess stopped = scene.Named(first.Holder);
             stopped.Pause();
             Write second = await scene.WritesAsync(Some, write => write.Token > first.Token);
             Assert.That(second.Holder, Is.Not.EqualTo(first.Holder));
@@ -43,7 +43,7 @@ public sealed class FencingTests
             second = await scene.WritesAsync(Some, write => write.Token >= second.Token);
 
             // Killed: the lock is free when its lease has ended, and not before.
-            HolderProcess killed = scene.Named(second.Holder);
+            MemberProcess killed = scene.Named(second.Holder);
             Stopwatch time = Stopwatch.StartNew();
             killed.Kill();
             Write third = await scene.WritesAsync(1, write => write.Token > second.Token);
@@ -53,12 +53,14 @@ public sealed class FencingTests
                 Is.GreaterThan(Seconds / 2.0),
                 "its lease cannot have ended: it is renewed every third of its time"
             );
-            killed.Start();
+            scene.Start(killed);
             third = await scene.WritesAsync(Some, write => write.Token >= third.Token);
 
             // Ended in order: the next one has it at once.
             time.Restart();
-            await scene.Named(third.Holder).EndAsync();
+            MemberProcess ending = scene.Named(third.Holder);
+            ending.CloseInput();
+            await ending.WaitForExitAsync();
             Write fourth = await scene.WritesAsync(Some, write => write.Token > third.Token);
             TestContext.Out.WriteLine(
                 $"taken over {time.Elapsed.TotalSeconds:F1} s after a clean end, with {Some} writes"
@@ -77,7 +79,7 @@ public sealed class FencingTests
         await RunAsync(Seconds, isFenced: true, async scene =>
         {
             Write first = await scene.WritesAsync(Some, _ => true);
-            foreach (HolderProcess holder in scene.Holders)
+            foreach (MemberProcess holder in scene.Holders)
             {
                 holder.Say("transfer");
             }
@@ -105,7 +107,7 @@ public sealed class FencingTests
         await RunAsync(5, isFenced: false, async scene =>
         {
             Write first = await scene.WritesAsync(Some, _ => true);
-            HolderProcess stopped = scene.Named(first.Holder);
+            MemberProcess stopped = scene.Named(first.Holder);
             stopped.Pause();
             Write second = await scene.WritesAsync(Some, write => write.Token > first.Token);
 
@@ -136,48 +138,16 @@ public sealed class FencingTests
 
     private static async Task RunAsync(int timeToLiveSeconds, bool isFenced, Func<Scene, Task> act)
     {
-        string root = Directory.CreateTempSubdirectory("loom-scenario-").FullName;
-        try
-        {
-            int[] ports = FreePorts.Take(4);
-            HolderProcess[] holders =
-            [
-                .. Enumerable
-                    .Range(0, 3)
-                    .Select(i => new HolderProcess(
-                        $"holder{i}",
-                        Path.Combine(root, $"holder{i}"),
-                        ports,
-                        timeToLiveSeconds,
-                        isFenced
-                    )),
-            ];
-            try
-            {
-                foreach (HolderProcess holder in holders)
-                {
-                    holder.Start();
-                }
+        using ProcessCluster cluster = HolderProgram.NewCluster();
+        MemberProcess[] holders = [.. cluster.Members.Where(member => !member.IsStandby)];
+        Array.ForEach(holders, Start);
+        await using LoomStore observer = await HolderProgram.OpenStandbyAsync(cluster);
+        await UntilItServesAsync(observer);
+        await using Scene scene = new(observer, holders) { Start = Start };
+        await act(scene);
 
-                await using LoomStore observer = await LoomStore.OpenAsync(
-                    HolderProgram.Options("observer", Path.Combine(root, "observer"), ports)
-                );
-                await UntilItServesAsync(observer);
-                await using Scene scene = new(observer, holders);
-                await act(scene);
-            }
-            finally
-            {
-                foreach (HolderProcess holder in holders)
-                {
-                    holder.Dispose();
-                }
-            }
-        }
-        finally
-        {
-            Directory.Delete(root, recursive: true);
-        }
+        void Start(MemberProcess holder) =>
+            HolderProgram.Start(cluster, holder, "holder", $"{timeToLiveSeconds}", isFenced ? "fenced" : "plain");
     }
 
     /// <param name="Revision">Of the write.</param>
@@ -191,13 +161,16 @@ public sealed class FencingTests
         private readonly List<Write> writes = [];
         private readonly Task watching;
 
-        public Scene(LoomStore observer, IReadOnlyList<HolderProcess> holders)
+        public Scene(LoomStore observer, IReadOnlyList<MemberProcess> holders)
         {
             Holders = holders;
             watching = WatchAsync(observer);
         }
 
-        public IReadOnlyList<HolderProcess> Holders { get; }
+        public IReadOnlyList<MemberProcess> Holders { get; }
+
+        /// <summary>Starts a holder again, with the same arguments.</summary>
+        public required Action<MemberProcess> Start { get; init; }
 
         public Write Last
         {
@@ -210,7 +183,7 @@ public sealed class FencingTests
             }
         }
 
-        public HolderProcess Named(string name) => Holders.Single(holder => holder.Name == name);
+        public MemberProcess Named(string name) => Holders.Single(holder => holder.Name == name);
 
         /// <summary>Waits for so many writes of this kind, from now on; the last of them.</summary>
         public async Task<Write> WritesAsync(int count, Func<Write, bool> wanted)

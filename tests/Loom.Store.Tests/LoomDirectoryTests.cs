@@ -182,14 +182,12 @@ internal sealed class LoomDirectoryTests
     [Category(Tier.Slow)]
     public async Task Without_a_checkpoint_below_the_log_a_member_of_one_is_refused()
     {
-        InitialMember[] members = Members(1);
-        await CutLogAsync(members);
+        await using InProcessCluster<LoomStore> cluster = NewCluster(voters: 1);
+        await CutLogAsync(cluster);
         LoomDirectoryReport report = LoomDirectory.Verify(data);
         Assert.That(report.WouldStart, Is.False, report.Start);
         Assert.That(report.Start, Does.Contain("no checkpoint can be used").And.Contain("restore a backup"));
-        LoomException refusal = (
-            await Assert.ThrowsAsync<LoomException>(async () => await (await OpenAsync(members, 0)).DisposeAsync())
-        )!;
+        LoomException refusal = (await Assert.ThrowsAsync<LoomException>(async () => await cluster.StartAsync(0)))!;
         Assert.That(
             refusal,
             Has.Property("Code")
@@ -203,8 +201,8 @@ internal sealed class LoomDirectoryTests
     [Category(Tier.Slow)]
     public async Task Without_a_checkpoint_below_the_log_a_member_of_two_starts_without_a_state_and_is_filled()
     {
-        InitialMember[] members = Members(2);
-        await CutLogAsync(members);
+        await using InProcessCluster<LoomStore> cluster = NewCluster(voters: 2);
+        await CutLogAsync(cluster);
         LoomDirectoryReport report = LoomDirectory.Verify(data);
         Assert.That(report.WouldStart, Is.True, report.Start);
         Assert.That(
@@ -212,55 +210,40 @@ internal sealed class LoomDirectoryTests
             Does.StartWith("without a state: no checkpoint can be used").And.Contain("serves no read")
         );
 
-        LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i)));
-        await using LoomStore first = stores[0],
-            second = stores[1];
+        LoomStore[] stores = await Task.WhenAll(cluster.Names.Select(cluster.StartAsync));
+        LoomStore first = stores[0];
+        LoomStore second = stores[1];
         Assert.That(await first.GetAsync(Key(0), ReadConsistency.Linearizable), Is.Not.Null);
         Assert.That(first.Status.KeyCount, Is.EqualTo(second.Status.KeyCount));
     }
 
-    private static InitialMember[] Members(int count) =>
-        [
-            .. FreePorts
-                .Take(count)
-                .Select(
-                    (port, i) =>
-                        new InitialMember(
-                            $"m{i}",
-                            $"dc{i}",
-                            MemberRole.Voter,
-                            [string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{port}")]
-                        )
-                ),
-        ];
-
-    private Task<LoomStore> OpenAsync(InitialMember[] members, int self) =>
-        LoomStore.OpenAsync(
-            new LoomOptions
-            {
-                Name = members[self].Name,
-                DataDirectory = self == 0 ? data : Path.Combine(root, members[self].Name),
-                InitialCluster = members,
-                RequestTimeout = TimeSpan.FromMinutes(1),
-                ListenPeerUrls = members[self].PeerUrls,
-                SnapshotCount = 1_000,
-            }
-        );
+    /// <summary>Creates a cluster whose first member uses the directory that the tests examine.</summary>
+    private InProcessCluster<LoomStore> NewCluster(int voters)
+    {
+        ClusterLayout layout = ClusterLayout.OfVoters(voters);
+        StoreKind kind = new(options =>
+        {
+            options.DataDirectory = options.Name == "m0" ? data : options.DataDirectory;
+            options.ListenPeerUrls = layout[options.Name].PeerUrls;
+            options.SnapshotCount = 1_000;
+        });
+        return new(layout, kind);
+    }
 
     /// <summary>
     /// The first member's log begins after the tail of 5,000 entries that is kept, and its checkpoints are gone.
     /// </summary>
-    private async Task CutLogAsync(InitialMember[] members)
+    private async Task CutLogAsync(InProcessCluster<LoomStore> cluster)
     {
-        LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i)));
+        LoomStore[] stores = await Task.WhenAll(cluster.Names.Select(cluster.StartAsync));
         for (int round = 0; round < 9; round++)
         {
             await Task.WhenAll(Enumerable.Range(0, 1_000).Select(i => stores[0].PutAloneAsync(Key(i), Key(round))));
         }
 
-        foreach (LoomStore store in stores)
+        foreach (string name in cluster.Names)
         {
-            await store.DisposeAsync();
+            await cluster.StopAsync(name);
         }
 
         Assert.That(LoomDirectory.Verify(data).Raft.Log!.BaseIndex, Is.GreaterThan(0));

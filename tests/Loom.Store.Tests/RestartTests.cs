@@ -21,24 +21,17 @@ internal sealed class RestartTests
     [Category(Tier.Slow)]
     public async Task A_member_that_comes_back_alone_reads_locally_what_it_knew_to_be_committed()
     {
-        InitialMember[] members =
-        [
-            .. FreePorts
-                .Take(2)
-                .Select(
-                    (port, i) => new InitialMember($"m{i}", $"dc{i}", MemberRole.Voter, [$"http://127.0.0.1:{port}"])
-                ),
-        ];
-        LoomStore first = await LoomStore.OpenAsync(Options(members, 0));
-        LoomStore second = await LoomStore.OpenAsync(Options(members, 1));
+        await using InProcessCluster<LoomStore> cluster = NewCluster(voters: 2);
+        LoomStore first = await cluster.StartAsync(0);
+        LoomStore second = await cluster.StartAsync(1);
         await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i))));
         // What is known to be committed is saved with the next append.
         await second.PutAsync(Key(Keys), Key(Keys));
         await second.PutAsync(Key(Keys + 1), Key(Keys + 1));
-        await first.DisposeAsync();
-        await second.DisposeAsync();
+        await cluster.StopAsync(0);
+        await cluster.StopAsync(1);
 
-        await using LoomStore alone = await LoomStore.OpenAsync(Options(members, 0));
+        LoomStore alone = await cluster.StartAsync(0);
         int found = Enumerable.Range(0, Keys).Count(i => alone.Get(Key(i)) is not null);
         Assert.That(found, Is.EqualTo(Keys));
     }
@@ -48,15 +41,8 @@ internal sealed class RestartTests
     [Category(Tier.Slow)]
     public async Task A_member_answers_no_read_before_it_has_found_its_cluster()
     {
-        InitialMember[] members =
-        [
-            .. FreePorts
-                .Take(3)
-                .Select(
-                    (port, i) => new InitialMember($"m{i}", $"dc{i}", MemberRole.Voter, [$"http://127.0.0.1:{port}"])
-                ),
-        ];
-        LoomStore lost = await LoomStore.OpenAsync(Options(members, 0));
+        await using InProcessCluster<LoomStore> cluster = NewCluster(voters: 3);
+        LoomStore lost = await cluster.StartAsync(0);
         Assert.That(
             () => lost.Get(Key(0)),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.NotInitialized)
@@ -65,16 +51,16 @@ internal sealed class RestartTests
             () => lost.Range(new RangeQuery(KeyRange.All)),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.NotInitialized)
         );
-        await using LoomStore second = await LoomStore.OpenAsync(Options(members, 1));
-        await using LoomStore third = await LoomStore.OpenAsync(Options(members, 2));
+        LoomStore second = await cluster.StartAsync(1);
+        await cluster.StartAsync(2);
         await second.PutAsync(Key(0), Key(0));
         await lost.ReadBarrierAsync();
         Assert.That(lost.Get(Key(0)), Is.Not.Null);
 
         // Its directory is emptied: what it answers first has what was there.
-        await lost.DisposeAsync();
-        Directory.Delete(Path.Combine(root, "m0"), recursive: true);
-        await using LoomStore again = await LoomStore.OpenAsync(Options(members, 0));
+        await cluster.StopAsync(0);
+        Directory.Delete(cluster.DirectoryOf("m0"), recursive: true);
+        LoomStore again = await cluster.StartAsync(0);
         int refused = 0;
         for (long deadline = Environment.TickCount64 + 60_000; ; refused++)
         {
@@ -284,15 +270,11 @@ internal sealed class RestartTests
         Assert.That(Enumerable.Range(0, Keys).Count(i => again.Get(Key(i)) is not null), Is.EqualTo(Keys));
     }
 
-    private LoomOptions Options(InitialMember[] members, int self) =>
-        new()
-        {
-            Name = members[self].Name,
-            DataDirectory = Path.Combine(root, members[self].Name),
-            InitialCluster = members,
-            RequestTimeout = TimeSpan.FromMinutes(1),
-            ListenPeerUrls = members[self].PeerUrls,
-        };
+    private static InProcessCluster<LoomStore> NewCluster(int voters)
+    {
+        ClusterLayout layout = ClusterLayout.OfVoters(voters);
+        return new(layout, new StoreKind(options => options.ListenPeerUrls = layout[options.Name].PeerUrls));
+    }
 
     private static byte[] Key(int number) =>
         Encoding.ASCII.GetBytes(number.ToString("d6", CultureInfo.InvariantCulture));

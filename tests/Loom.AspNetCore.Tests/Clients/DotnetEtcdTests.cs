@@ -201,22 +201,12 @@ internal sealed class DotnetEtcdTests
     [Category(Tier.Slow)]
     public async Task A_cluster_that_loses_a_member_goes_on()
     {
-        await using ServedCluster cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i);
-        }
-
-        await cluster.ReadyAsync();
-        using EtcdClient client = Open(
-            string.Join(',', Enumerable.Range(0, ServedCluster.Count).Select(cluster.ClientUrl))
-        );
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
+        await cluster.StartAllAsync();
+        using EtcdClient client = Open(string.Join(',', Enumerable.Range(0, cluster.Count).Select(cluster.ClientUrl)));
         await client.PutAsync("a", "1");
         MemberListResponse members = await client.MemberListAsync(new MemberListRequest());
-        Assert.That(
-            members.Members.Select(m => m.Name),
-            Is.EquivalentTo(Enumerable.Range(0, ServedCluster.Count).Select(ServedCluster.Name))
-        );
+        Assert.That(members.Members.Select(m => m.Name), Is.EquivalentTo(cluster.Names));
         await cluster.StopAsync(0);
         for (int i = 0; i < 3; i++)
         {

@@ -19,27 +19,21 @@ internal sealed class PythonClientTests
     {
         string python = Interop.RequirePython("etcd3", "python3-etcd3");
         using CertificateFolder folder = new();
-        await using ServedCluster cluster = new(clientTls: mutualTls);
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(
-                i,
-                mutualTls
-                    ?
-                    [
-                        "--cert-file",
-                        folder["server.crt"],
-                        "--key-file",
-                        folder["server.key"],
-                        "--client-cert-auth",
-                        "--trusted-ca-file",
-                        folder["ca.crt"],
-                    ]
-                    : []
-            );
-        }
-
-        await cluster.ReadyAsync();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: mutualTls);
+        await cluster.StartAllWithAsync(
+            mutualTls
+                ?
+                [
+                    "--cert-file",
+                    folder["server.crt"],
+                    "--key-file",
+                    folder["server.key"],
+                    "--client-cert-auth",
+                    "--trusted-ca-file",
+                    folder["ca.crt"],
+                ]
+                : []
+        );
         string[] secure = mutualTls ? [folder["ca.crt"], folder["client.crt"], folder["client.key"]] : [];
         Assert.That(Run(python, "python_etcd3.py", cluster.Endpoint(1), secure), Does.EndWith("done\n"));
     }

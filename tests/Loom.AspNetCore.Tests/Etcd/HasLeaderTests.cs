@@ -153,20 +153,15 @@ internal sealed class HasLeaderTests
     [Category(Tier.Slow)]
     public async Task The_last_member_of_three_cuts_its_streams()
     {
-        await using ServedCluster cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i, "--heartbeat-interval=100", "--election-timeout=2000");
-        }
-
-        await cluster.ReadyAsync();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
+        await cluster.StartAllWithAsync("--heartbeat-interval=100", "--election-timeout=2000");
         GrpcChannel[] channels =
         [
-            .. Enumerable.Range(0, ServedCluster.Count).Select(i => GrpcChannel.ForAddress(cluster.ClientUrl(i))),
+            .. Enumerable.Range(0, cluster.Count).Select(i => GrpcChannel.ForAddress(cluster.ClientUrl(i))),
         ];
         StatusResponse status = await new Maintenance.MaintenanceClient(channels[0]).StatusAsync(new StatusRequest());
         int leader = -1;
-        for (int i = 0; i < ServedCluster.Count; i++)
+        for (int i = 0; i < cluster.Count; i++)
         {
             leader =
                 (await new Maintenance.MaintenanceClient(channels[i]).StatusAsync(new StatusRequest())).Header.MemberId
@@ -175,8 +170,8 @@ internal sealed class HasLeaderTests
                     : leader;
         }
 
-        int last = (leader + 1) % ServedCluster.Count;
-        int second = (leader + 2) % ServedCluster.Count;
+        int last = (leader + 1) % cluster.Count;
+        int second = (leader + 2) % cluster.Count;
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch = await WatchAsync(channels[last], Asking);
         Task<bool> next = watch.ResponseStream.MoveNext(default);
         await cluster.StopAsync(leader);
@@ -186,7 +181,7 @@ internal sealed class HasLeaderTests
                     await new KV.KVClient(channels[last]).PutAsync(new PutRequest { Key = Key("a") })
                 ),
             fault => fault.Length == 0,
-            _ => cluster.Errors
+            _ => cluster.Errors()
         );
         Assert.That(await next, Is.True, "the stream went through the change of leader");
         Task<bool> cut = watch.ResponseStream.MoveNext(default);

@@ -13,40 +13,18 @@ namespace Loom.AspNetCore.Tests.Mapping;
 [TestFixture]
 internal sealed class EmbeddedClusterTests
 {
-    private static readonly string[] Names = ["east", "west", "south"];
-
+    private InProcessCluster<WebMember> cluster = null!;
     private WebMember[] members = [];
 
     [OneTimeSetUp]
     public async Task StartAsync()
     {
-        int[] peers = FreePorts.Take(Names.Length);
-        string cluster = string.Join(',', Names.Select((name, i) => $"{name}=http://127.0.0.1:{peers[i]}"));
-        members =
-        [
-            .. Names.Select(name => new WebMember(
-                $"Loom:Name={name}",
-                $"Loom:InitialCluster={cluster}",
-                // A busy machine must not cause an election under a write.
-                "Loom:ElectionTimeout=5s",
-                // The last one listens on every address, which is none to advertise.
-                $"Kestrel:Endpoints:Loom:Url=http://{(name == "south" ? "0.0.0.0" : "127.0.0.1")}:{{port}}"
-            )),
-        ];
-        await Task.WhenAll(members.Select(member => (member.App = Sample(member.Builder)).StartAsync()));
-        foreach (WebMember member in members)
-        {
-            await Wait.UntilAsync(
-                () => member.AskAsync(member.Web + "/readyz"),
-                response =>
-                    response.Status == HttpStatusCode.OK
-                    && member.Store.Status.Configuration.Members.All(known => known.ClientUrls.Count > 0)
-            );
-        }
+        cluster = await new SampleKind().StartClusterAsync(new ClusterLayout(["east", "west", "south"]));
+        members = [.. cluster.Names.Select(name => cluster[name])];
     }
 
     [OneTimeTearDown]
-    public Task StopAsync() => Task.WhenAll(members.Select(member => member.DisposeAsync().AsTask()));
+    public async Task StopAsync() => await cluster.DisposeAsync();
 
     [Test]
     public async Task Status_finds_all_members_from_one_address()
@@ -184,5 +162,33 @@ internal sealed class EmbeddedClusterTests
             .RootElement.GetProperty("members")
             .EnumerateArray()
             .Count(m => m.GetProperty("reachable").GetBoolean());
+    }
+
+    /// <summary>Each member is the sample application. It is ready when it also knows the client URLs of all members.</summary>
+    private sealed class SampleKind : MemberKind<WebMember>
+    {
+        public override async Task<WebMember> StartAsync(ClusterLayout layout, string name)
+        {
+            WebMember member = new([
+                .. layout.SettingsOf(name),
+                // A busy machine must not cause an election under a write.
+                "Loom:ElectionTimeout=5s",
+                // The last one listens on every address, which is none to advertise.
+                $"Kestrel:Endpoints:Loom:Url=http://{(name == "south" ? "0.0.0.0" : "127.0.0.1")}:{{port}}",
+            ]);
+            member.App = Sample(member.Builder);
+            await member.App.StartAsync();
+            return member;
+        }
+
+        public override Task WaitUntilReadyAsync(WebMember member) =>
+            Wait.UntilAsync(
+                () => member.AskAsync(member.Web + "/readyz"),
+                response =>
+                    response.Status == HttpStatusCode.OK
+                    && member.Store.Status.Configuration.Members.All(known => known.ClientUrls.Count > 0)
+            );
+
+        public override ValueTask StopAsync(WebMember member) => member.DisposeAsync();
     }
 }

@@ -36,7 +36,7 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         LoomIndex<int, int, int> byCount = map.AddIndex("count", count => count);
         await map.PutAsync(0, 0);
         ILoomStore other =
-            Store.Shared == SharedCluster.Observer.Store.Shared || IsOnTestStore ? Store : SharedCluster.Observer.Store;
+            Store.Shared == SharedServers.Observer.Store.Shared || IsOnTestStore ? Store : SharedServers.Observer.Store;
 
         Revision[] revisions = await Task.WhenAll(
             Enumerable

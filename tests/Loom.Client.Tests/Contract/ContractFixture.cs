@@ -36,8 +36,8 @@ internal abstract class ContractFixture(StoreKind kind)
         }
 
         server = kind is StoreKind.Observer or StoreKind.ClientOfObserver
-            ? SharedCluster.Observer
-            : SharedCluster.Follower;
+            ? SharedServers.Observer
+            : SharedServers.Follower;
         server.BeforeLoss = kind == StoreKind.ClientWithLosses ? () => Task.CompletedTask : null;
         Store = kind is StoreKind.Voter or StoreKind.Observer ? server.Store : server.Connect();
         owned = Store as LoomClient;

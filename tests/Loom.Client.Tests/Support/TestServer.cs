@@ -43,10 +43,7 @@ internal sealed class TestServer : IAsyncDisposable
     public async Task<TestServer> StartAsync()
     {
         await member.App.StartAsync();
-        await Wait.UntilAsync(
-            () => member.AskAsync(member.Client + "/readyz"),
-            response => response.Status == System.Net.HttpStatusCode.OK
-        );
+        await WaitUntilReadyAsync();
         return this;
     }
 
@@ -63,6 +60,12 @@ internal sealed class TestServer : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => member.DisposeAsync();
+
+    private async Task WaitUntilReadyAsync() =>
+        await Wait.UntilAsync(
+            () => member.AskAsync(member.Client + "/readyz"),
+            response => response.Status == System.Net.HttpStatusCode.OK
+        );
 
     private async Task ServeAsync(HttpContext context, RequestDelegate next)
     {
@@ -94,5 +97,20 @@ internal sealed class TestServer : IAsyncDisposable
         await request.Body.CopyToAsync(body);
         (body.Position, request.Body) = (0, body);
         return writes.TryAdd(Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(body.ToArray())), true);
+    }
+
+    /// <summary>Each member of a cluster is a test server. It is ready when it serves linearizable reads.</summary>
+    public sealed class Kind : MemberKind<TestServer>
+    {
+        public override async Task<TestServer> StartAsync(ClusterLayout layout, string name)
+        {
+            TestServer server = new(layout.SettingsOf(name));
+            await server.member.App.StartAsync();
+            return server;
+        }
+
+        public override Task WaitUntilReadyAsync(TestServer member) => member.WaitUntilReadyAsync();
+
+        public override ValueTask StopAsync(TestServer member) => member.DisposeAsync();
     }
 }

@@ -12,7 +12,7 @@ internal sealed class CommitCounterTests
     private const ulong Third = 1 << 2;
 
     private readonly List<Message> sent = [];
-    private CoreNode node = Open(Clusters.Of(3, standbys: 1));
+    private CoreNode node = Open(Configurations.Of(3, standbys: 1));
 
     private long Commit => node.Core.Commit;
 
@@ -110,7 +110,7 @@ internal sealed class CommitCounterTests
     [Test]
     public void The_goal_of_two_datacenters_holds()
     {
-        node = Open(Clusters.Of(3, 0, PlacementGoal.TwoDatacenters, "east", "west", "west"));
+        node = Open(Configurations.Of(3, 0, PlacementGoal.TwoDatacenters, "east", "west", "west"));
         Append(term: 1, Second, NoOp(1, 1));
         Flush();
         Report(from: 3, term: 1, match: 1);
@@ -122,7 +122,10 @@ internal sealed class CommitCounterTests
     [Test]
     public void A_joint_configuration_is_committed_by_the_leader_and_then_both_halves_count()
     {
-        Configuration joint = Clusters.Parse(["1v", "3v", "4v"]) with { OutgoingVoters = [.. Clusters.Of(3).Voters] };
+        Configuration joint = Configurations.Parse(["1v", "3v", "4v"]) with
+        {
+            OutgoingVoters = [.. Configurations.Of(3).Voters],
+        };
         Entry change = new(1, 1, EntryKind.Configuration, 0, ConfigurationCodec.Encode(joint));
         Append(term: 1, Second, change, NoOp(2, 1));
         Flush();

@@ -9,10 +9,7 @@ internal sealed class CountersTests
 {
     private const long Millisecond = 1_000_000;
 
-    private readonly List<Message> flying = [];
-    private readonly List<ReadResponse> reads = [];
-    private CoreNode[] nodes = [];
-    private long now;
+    private CoreCluster cluster = null!;
 
     [TestCase(2)]
     [TestCase(4)]
@@ -21,7 +18,7 @@ internal sealed class CountersTests
         Start(roundTrip: 20, "a b c b");
         Propose(sender);
         Settle(m => m.To.Value != 1);
-        Assert.That(nodes.Where(n => n.Core.Commit == 2), Is.EqualTo([nodes[sender - 1]]));
+        Assert.That(cluster.Nodes.Where(n => n.Core.Commit == 2), Is.EqualTo([cluster[sender - 1]]));
     }
 
     [Test]
@@ -30,9 +27,9 @@ internal sealed class CountersTests
         Start(roundTrip: 20, "a b c b");
         Propose(sender: 2);
         ReadWithoutMatches();
-        Assert.That(reads, Is.Empty);
+        Assert.That(cluster.Reads, Is.Empty);
         Settle(_ => true);
-        Assert.That(reads.Single().Index, Is.EqualTo(2));
+        Assert.That(cluster.Reads.Single().Index, Is.EqualTo(2));
     }
 
     [TestCase(1, "a b c b", 2, Description = "one machine")]
@@ -46,8 +43,12 @@ internal sealed class CountersTests
         Heartbeats(roundTrip: 50);
         Propose(sender);
         ReadWithoutMatches();
-        Assert.That(reads.Single().Index, Is.EqualTo(1));
-        Assert.That(flying.Select(m => m.To.Value), Is.EqualTo([1UL, 1UL, 1UL]), "one match of each follower");
+        Assert.That(cluster.Reads.Single().Index, Is.EqualTo(1));
+        Assert.That(
+            cluster.InFlight.Select(m => m.To.Value),
+            Is.EqualTo([1UL, 1UL, 1UL]),
+            "one match of each follower"
+        );
     }
 
     [TestCase(2, PlacementGoal.Majority, true)]
@@ -61,67 +62,46 @@ internal sealed class CountersTests
     )
     {
         Start(roundTrip: 20, "a a c b", goal);
-        Step(nodes[sender - 1], new ReadIndexRequested(1));
+        cluster.Step(cluster[sender - 1], new ReadIndexRequested(1));
         Settle(m => m is not Heartbeat);
-        Assert.That(reads, Has.Count.EqualTo(isQuorum ? 1 : 0));
+        Assert.That(cluster.Reads, Has.Count.EqualTo(isQuorum ? 1 : 0));
         Settle(_ => true);
-        Assert.That(reads.Single().Index, Is.EqualTo(1));
+        Assert.That(cluster.Reads.Single().Index, Is.EqualTo(1));
     }
 
     private void Start(int roundTrip, string datacenters, PlacementGoal goal = PlacementGoal.Majority)
     {
-        Configuration configuration = Clusters.Of(3, 1, goal, datacenters.Split(' '));
-        nodes = [.. configuration.Members.Select(m => new CoreNode(m.Id, configuration, OptionsOf, now))];
-        Step(nodes[0], Wake.Instance);
+        Configuration configuration = Configurations.Of(3, 1, goal, datacenters.Split(' '));
+        cluster = new CoreCluster(configuration);
+        cluster.Step(cluster[0], Wake.Instance);
         Settle(_ => true);
         Heartbeats(roundTrip);
-        Assert.That(nodes.Select(n => n.Core.Commit), Is.All.EqualTo(1));
+        Assert.That(cluster.Nodes.Select(n => n.Core.Commit), Is.All.EqualTo(1));
     }
-
-    private static RaftCoreOptions OptionsOf(CoreNode node) =>
-        new()
-        {
-            Self = node.Id,
-            Incarnation = 1,
-            Seed = 1,
-        };
 
     private void Heartbeats(int roundTrip)
     {
         for (int i = 0; i < 10; i++)
         {
-            now += 100 * Millisecond;
-            Step(nodes[0], Wake.Instance);
-            now += roundTrip * Millisecond;
+            cluster.Now += 100 * Millisecond;
+            cluster.Step(cluster[0], Wake.Instance);
+            cluster.Now += roundTrip * Millisecond;
             Settle(_ => true);
         }
     }
 
     private void Propose(int sender) =>
-        Step(
-            nodes[0],
-            new Propose([new ProposalItem(1, EntryKind.Command, new byte[1])]) { Senders = [nodes[sender - 1].Id] }
+        cluster.Step(
+            cluster[0],
+            new Propose([new ProposalItem(1, EntryKind.Command, new byte[1])]) { Senders = [cluster[sender - 1].Id] }
         );
 
     private void ReadWithoutMatches()
     {
-        Step(nodes[0], new ReadIndexRequested(1));
+        cluster.Step(cluster[0], new ReadIndexRequested(1));
         Settle(m => m is not (AppendAccepted or AppendRefused));
     }
 
-    private void Step(CoreNode node, RaftEvent e) => reads.AddRange(node.Step(now, e, flying.Add).Reads);
-
     /// <summary>Flushes and delivers until only messages are left that may not pass.</summary>
-    private void Settle(Predicate<Message> passes)
-    {
-        while (flying.Find(passes) is { } message)
-        {
-            flying.Remove(message);
-            Step(nodes[message.To.Value - 1], new MessageReceived(message));
-            foreach (CoreNode node in nodes)
-            {
-                reads.AddRange(node.Flush(now, node.Log.Written, flying.Add).Reads);
-            }
-        }
-    }
+    private void Settle(Predicate<Message> passes) => cluster.Deliver(passes, flushAll: true);
 }

@@ -25,21 +25,21 @@ public sealed class JointConsensusTests
     public void The_way_between_two_configurations(string current, string wanted, string? next)
     {
         Configuration? towards = JointConsensus.Towards(
-            Clusters.Parse(current.Split(' ')),
-            Clusters.Parse(wanted.Split(' '))
+            Configurations.Parse(current.Split(' ')),
+            Configurations.Parse(wanted.Split(' '))
         );
-        Assert.That(towards is null ? null : Clusters.Format(towards), Is.EqualTo(next));
+        Assert.That(towards is null ? null : Configurations.Format(towards), Is.EqualTo(next));
     }
 
     [Test]
     public void No_change_begins_before_the_joint_configuration_is_left()
     {
-        Configuration joint = JointConsensus.Towards(Clusters.Of(3), Clusters.Parse(["1v", "2v", "4v"]))!;
+        Configuration joint = JointConsensus.Towards(Configurations.Of(3), Configurations.Parse(["1v", "2v", "4v"]))!;
         Assert.Multiple(() =>
         {
-            Assert.That(JointConsensus.Towards(joint, Clusters.Of(3)), Is.Null);
-            Assert.That(JointConsensus.Towards(Clusters.Of(3), joint), Is.Null);
-            Assert.That(Clusters.Format(JointConsensus.Left(joint)), Is.EqualTo("1v 2v 4v"));
+            Assert.That(JointConsensus.Towards(joint, Configurations.Of(3)), Is.Null);
+            Assert.That(JointConsensus.Towards(Configurations.Of(3), joint), Is.Null);
+            Assert.That(Configurations.Format(JointConsensus.Left(joint)), Is.EqualTo("1v 2v 4v"));
         });
     }
 
@@ -47,7 +47,7 @@ public sealed class JointConsensusTests
     [Test]
     public void A_goal_that_its_voters_cannot_meet_is_refused()
     {
-        Configuration two = Clusters.Of(3, 0, PlacementGoal.TwoDatacenters, "a", "a", "b");
+        Configuration two = Configurations.Of(3, 0, PlacementGoal.TwoDatacenters, "a", "a", "b");
         Assert.That(JointConsensus.Towards(two, two with { Members = [.. two.Members.Take(2)] }), Is.Null);
     }
 
@@ -58,7 +58,7 @@ public sealed class JointConsensusTests
     [Test]
     public void A_lost_voter_that_was_alone_in_its_datacenter_can_be_replaced()
     {
-        Configuration two = Clusters.Of(3, 0, PlacementGoal.TwoDatacenters, "a", "a", "b");
+        Configuration two = Configurations.Of(3, 0, PlacementGoal.TwoDatacenters, "a", "a", "b");
         Member lost = two.Members[2];
         Configuration joint = JointConsensus.Towards(
             two,

@@ -38,7 +38,7 @@ internal sealed class RandomNetwork
         random = new SeededRandom(seed);
         changing = outsiders > 0;
         truncating = snapshots;
-        Configuration configuration = Clusters.Of(voters, standbys);
+        Configuration configuration = Configurations.Of(voters, standbys);
         offsets = new long[voters + standbys + outsiders];
         nodes = new CoreNode[offsets.Length];
         commits = new long[offsets.Length];

@@ -28,10 +28,8 @@ internal sealed class Transcript
     private const long Millisecond = 1_000_000;
 
     private readonly StringBuilder response = new();
-    private readonly List<Message> flying = [];
     private readonly SortedDictionary<string, InstallSnapshot> captured = new(StringComparer.Ordinal);
-    private CoreNode[] nodes = [];
-    private long now;
+    private CoreCluster cluster = null!;
     private ulong tag;
     private bool quiet;
 
@@ -67,13 +65,13 @@ internal sealed class Transcript
                 Open(words);
                 break;
             case "time":
-                now += Number(words[1]) * Millisecond;
+                cluster.Now += Number(words[1]) * Millisecond;
                 break;
             case "wake":
                 Step(words[1], Wake.Instance);
                 break;
             case "elect":
-                now += 2000 * Millisecond;
+                cluster.Now += 2000 * Millisecond;
                 Step(words[1], Wake.Instance);
                 break;
             case "flush":
@@ -120,12 +118,12 @@ internal sealed class Transcript
                 );
                 break;
             case "members" when words.Length > 2:
-                Step(words[1], new ProposeConfiguration(Clusters.Parse(words[2..])));
+                Step(words[1], new ProposeConfiguration(Configurations.Parse(words[2..])));
                 break;
             case "members":
                 response.Append(
                     CultureInfo.InvariantCulture,
-                    $"{words[1]}: {Clusters.Format(Node(words[1]).Core.Configuration)}\n"
+                    $"{words[1]}: {Configurations.Format(Node(words[1]).Core.Configuration)}\n"
                 );
                 break;
             case "read":
@@ -139,7 +137,7 @@ internal sealed class Transcript
                 Step(words[1], Wake.Instance);
                 break;
             case "restart":
-                Node(words[1]).Restart(now);
+                Node(words[1]).Restart(cluster.Now);
                 break;
             case "truncate":
                 Step(words[1], new TruncateLog(Number(words[2])));
@@ -158,14 +156,14 @@ internal sealed class Transcript
                 Node(words[1]).Core.MayVote = words[2] == "yes";
                 break;
             case "status":
-                foreach (CoreNode node in words.Length > 1 ? [Node(words[1])] : nodes)
+                foreach (CoreNode node in words.Length > 1 ? [Node(words[1])] : cluster.Nodes)
                 {
                     Status(node);
                 }
 
                 break;
             case "missing":
-                foreach (CoreNode node in nodes)
+                foreach (CoreNode node in cluster.Nodes)
                 {
                     List<MemberId> missing = [];
                     node.Core.MissingMembers(missing);
@@ -201,37 +199,34 @@ internal sealed class Transcript
         int standbys =
             words.Length > 2 && !words[2].Contains('=', StringComparison.Ordinal) ? (int)Number(words[2]) : 0;
         int voters = (int)Number(words[1]);
-        Configuration configuration = Clusters.Of(voters, standbys);
-        nodes =
-        [
-            .. Enumerable
-                .Range(1, voters + standbys + (int)Option("outsiders", 0))
-                .Select(i => new CoreNode(
-                    new MemberId((ulong)i),
-                    configuration,
-                    n => new RaftCoreOptions
-                    {
-                        Self = n.Id,
-                        Incarnation = ((ulong)n.Life << 8) + n.Id.Value,
-                        Seed = n.Id.Value,
-                        InflightMessages = (int)Option("window", 256),
-                        AppendBytes = Option("append", 256 << 10),
-                        UncommittedBytes = Option("uncommitted", 64 << 20),
-                        SnapshotPinNanoseconds = Option("pin", 600_000) * Millisecond,
-                        HeadStartNanoseconds = Option("headstart", 0) * Millisecond,
-                        FoundNoLeader = Option("leaderless", 0) == 1,
-                    },
-                    now
-                )),
-        ];
+        Configuration configuration = Configurations.Of(voters, standbys);
+        cluster = new CoreCluster(
+            configuration,
+            n => new RaftCoreOptions
+            {
+                Self = n.Id,
+                Incarnation = ((ulong)n.Life << 8) + n.Id.Value,
+                Seed = n.Id.Value,
+                InflightMessages = (int)Option("window", 256),
+                AppendBytes = Option("append", 256 << 10),
+                UncommittedBytes = Option("uncommitted", 64 << 20),
+                SnapshotPinNanoseconds = Option("pin", 600_000) * Millisecond,
+                HeadStartNanoseconds = Option("headstart", 0) * Millisecond,
+                FoundNoLeader = Option("leaderless", 0) == 1,
+            },
+            (int)Option("outsiders", 0)
+        )
+        {
+            OnSent = TellSent,
+        };
     }
 
     private void Settle()
     {
         quiet = true;
-        while (flying.Count > 0 || nodes.Any(n => n.Waiting > 0 || n.Log.Flushed < n.Log.Written))
+        while (cluster.InFlight.Count > 0 || cluster.Nodes.Any(n => n.Waiting > 0 || n.Log.Flushed < n.Log.Written))
         {
-            foreach (CoreNode node in nodes)
+            foreach (CoreNode node in cluster.Nodes)
             {
                 Flush(node);
             }
@@ -244,11 +239,11 @@ internal sealed class Transcript
 
     private List<Message> Take(string[] words)
     {
-        List<Message> taken = flying.FindAll(m =>
+        List<Message> taken = cluster.InFlight.FindAll(m =>
             words.Length < 3 || ($"{m.From}" == words[1] && $"{m.To}" == words[2])
         );
         taken = words.Length > 3 ? taken[..(int)Number(words[3])] : taken;
-        flying.RemoveAll(taken.Contains);
+        cluster.InFlight.RemoveAll(taken.Contains);
         return taken;
     }
 
@@ -263,14 +258,14 @@ internal sealed class Transcript
     private void Flush(CoreNode node)
     {
         Before before = new(node.Core.Role, node.Core.Term, node.Core.Commit, node.SnapshotNeeded);
-        Tell(node, before, node.Flush(now, node.Log.Written, m => Send(m, "sends")));
+        Tell(node, before, cluster.Flush(node));
     }
 
     private void Step(string id, RaftEvent e)
     {
         CoreNode node = Node(id);
         Before before = new(node.Core.Role, node.Core.Term, node.Core.Commit, node.SnapshotNeeded);
-        Output output = node.Step(now, e, m => Send(m, "sends"));
+        Output output = cluster.Step(node, e);
         if (!quiet)
         {
             foreach (Message m in output.AfterFlush)
@@ -282,12 +277,11 @@ internal sealed class Transcript
         Tell(node, before, output);
     }
 
-    private void Send(Message m, string verb)
+    private void TellSent(Message m)
     {
-        flying.Add(m);
         if (!quiet)
         {
-            response.Append(CultureInfo.InvariantCulture, $"  {verb} {TranscriptFormat.Of(m)}\n");
+            response.Append(CultureInfo.InvariantCulture, $"  sends {TranscriptFormat.Of(m)}\n");
         }
     }
 
@@ -354,7 +348,7 @@ internal sealed class Transcript
             $"{n.Id}: {n.Core.Role} t{n.Core.Term} leader {n.Core.Leader} commit {n.Core.Commit} last {n.Log.LastIndex} durable {n.Log.DurableIndex} configuration {n.Core.Configurations[^1].Index}{(n.Log.BaseIndex > 0 ? $" base {n.Log.BaseIndex}/{n.Log.TermAt(n.Log.BaseIndex)}" : "")}{(n.Core.Pins.Any() ? $" keeps from {n.Core.Pins.Min()}" : "")}\n"
         );
 
-    private CoreNode Node(string id) => nodes[Number(id) - 1];
+    private CoreNode Node(string id) => cluster.Nodes[Number(id) - 1];
 
     private static long Number(string word) => long.Parse(word, CultureInfo.InvariantCulture);
 }

@@ -15,18 +15,18 @@ public sealed class AutopilotTests
     [Category(Tier.Slow)]
     public async Task A_standby_votes_while_a_voter_is_away(bool comesBackEmpty)
     {
-        await using RealCluster cluster = Create(TimeSpan.FromSeconds(1));
+        await using InProcessCluster<RaftNode> cluster = Create(TimeSpan.FromSeconds(1));
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();
         Assert.That(() => cluster[leader].Status.IsAutopilotIdle, Is.True.After(60_000, 10));
-        string[] followers = [.. cluster.List.Take(3).Select(m => m.Name).Where(name => name != leader)];
+        string[] followers = [.. cluster.Layout.Members.Take(3).Select(m => m.Name).Where(name => name != leader)];
         (string lost, string next) = (followers[0], followers[1]);
         await cluster.StopAsync(lost);
         await RolesAsync(cluster, lost, MemberRole.Suspended, "spare", MemberRole.Voter);
 
         // One more may be lost now: the leader and the standby are a majority.
         await cluster.StopAsync(next);
-        _ = await cluster[leader].ProposeAsync("two of three"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster[leader].ProposeAsync("two of three"u8.ToArray(), RaftCalls.Soon());
         await cluster.StartAsync(next);
         if (comesBackEmpty)
         {
@@ -34,7 +34,7 @@ public sealed class AutopilotTests
         }
         await cluster.StartAsync(lost);
         await RolesAsync(cluster, lost, MemberRole.Voter, "spare", MemberRole.Standby);
-        _ = await cluster[lost].ReadBarrierAsync(RealCluster.Soon());
+        _ = await cluster[lost].ReadBarrierAsync(RaftCalls.Soon());
         await cluster.AssertEqualAsync();
     }
 
@@ -42,7 +42,7 @@ public sealed class AutopilotTests
     [Category(Tier.Slow)]
     public async Task Switched_off_it_only_says_what_it_would_do()
     {
-        await using RealCluster cluster = Create(TimeSpan.Zero);
+        await using InProcessCluster<RaftNode> cluster = Create(TimeSpan.Zero);
         await cluster.StartAllAsync();
         RaftNode leader = cluster[await cluster.LeaderAsync()];
         Assert.That(
@@ -53,33 +53,29 @@ public sealed class AutopilotTests
         Assert.That(leader.Status.IsAutopilotIdle, Is.False, "the dashboard must say that it is off");
     }
 
-    private static RealCluster Create(TimeSpan timeout) =>
-        new(
-            ("east", MemberRole.Voter),
-            ("west", MemberRole.Voter),
-            ("south", MemberRole.Voter),
-            ("spare", MemberRole.Standby)
-        )
-        {
-            Change = options => options.AutopilotFailoverDelay = timeout,
-        };
+    private static InProcessCluster<RaftNode> Create(TimeSpan timeout)
+    {
+        InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("east", "west", "south", "spare/standby");
+        cluster.Settings().Change = options => options.AutopilotFailoverDelay = timeout;
+        return cluster;
+    }
 
     private static async Task RolesAsync(
-        RealCluster cluster,
+        InProcessCluster<RaftNode> cluster,
         string one,
         MemberRole role,
         string other,
         MemberRole otherRole
     )
     {
-        CancellationToken limit = RealCluster.Soon();
-        while (!cluster.Nodes.All(n => Has(n.Configuration, one, role) && Has(n.Configuration, other, otherRole)))
+        CancellationToken limit = RaftCalls.Soon();
+        while (!cluster.Running.All(n => Has(n.Configuration, one, role) && Has(n.Configuration, other, otherRole)))
         {
             if (limit.IsCancellationRequested)
             {
                 Assert.Fail(
                     $"{one} is not {role}, or {other} not {otherRole}, after a minute:\n"
-                        + string.Join('\n', cluster.Nodes.Select(Describe))
+                        + string.Join('\n', cluster.Running.Select(Describe))
                 );
             }
             await Task.Delay(50, CancellationToken.None);

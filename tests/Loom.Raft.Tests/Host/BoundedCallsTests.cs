@@ -14,7 +14,7 @@ public sealed class BoundedCallsTests
     [Category(Tier.Slow)]
     public async Task Calls_that_wait_for_formation_are_bounded()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         RaftNode node = await cluster.StartAsync("east", o => o.ElectionTimeout = TimeSpan.FromSeconds(2));
         Task[] waiting =
         [
@@ -24,7 +24,7 @@ public sealed class BoundedCallsTests
                     i % 2 == 0 ? node.ProposeAsync(new byte[1]).AsTask() : (Task)node.ReadBarrierAsync().AsTask()
                 ),
         ];
-        RaftException refused = await RealCluster.Thrown(async () => await node.ProposeAsync(new byte[1]));
+        RaftException refused = await RaftCalls.Thrown(async () => await node.ProposeAsync(new byte[1]));
         Assert.That((refused.Code, refused.Outcome), Is.EqualTo((RaftErrorCode.Overloaded, WriteOutcome.NotApplied)));
         Assert.That(waiting.Count(t => t.IsCompleted), Is.Zero);
 
@@ -35,13 +35,13 @@ public sealed class BoundedCallsTests
             // They may have waited longer than three election timeouts: what counts is that each is answered.
             try
             {
-                await call.WaitAsync(RealCluster.Soon());
+                await call.WaitAsync(RaftCalls.Soon());
             }
             catch (RaftException late) when (late.Code == RaftErrorCode.NoQuorum) { }
         }
 
-        await node.WaitForLeaderAsync(RealCluster.Soon());
-        Assert.That((await node.ProposeAsync(new byte[1], RealCluster.Soon())).Index, Is.Positive);
+        await node.WaitForLeaderAsync(RaftCalls.Soon());
+        Assert.That((await node.ProposeAsync(new byte[1], RaftCalls.Soon())).Index, Is.Positive);
     }
 
     /// <summary>
@@ -51,7 +51,7 @@ public sealed class BoundedCallsTests
     [Test]
     public async Task Transfers_that_nobody_answers_are_bounded()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         using ManualResetEventSlim go = new(true);
         HostSettings settings = RaftNode.SettingsFor(cluster.Options("solo"), 7) with
         {
@@ -65,7 +65,7 @@ public sealed class BoundedCallsTests
             },
         };
         await using RaftNode node = await RaftNode.OpenAsync(settings, new ListMachine());
-        await node.WaitForLeaderAsync(RealCluster.Soon());
+        await node.WaitForLeaderAsync(RaftCalls.Soon());
         go.Reset();
         Task[] waiting =
         [
@@ -73,18 +73,18 @@ public sealed class BoundedCallsTests
         ];
         Task oneMore = node.TransferLeadershipAsync().AsTask();
         go.Set();
-        RaftException refused = await RealCluster.Thrown(() => oneMore.WaitAsync(RealCluster.Soon()));
+        RaftException refused = await RaftCalls.Thrown(() => oneMore.WaitAsync(RaftCalls.Soon()));
         Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.Overloaded));
         foreach (Task call in waiting)
         {
             Assert.That(
-                (await RealCluster.Thrown(() => call.WaitAsync(RealCluster.Soon()))).Code,
+                (await RaftCalls.Thrown(() => call.WaitAsync(RaftCalls.Soon()))).Code,
                 Is.EqualTo(RaftErrorCode.BadTransferTarget)
             );
         }
 
         Assert.That(
-            (await RealCluster.Thrown(async () => await node.TransferLeadershipAsync())).Code,
+            (await RaftCalls.Thrown(async () => await node.TransferLeadershipAsync())).Code,
             Is.EqualTo(RaftErrorCode.BadTransferTarget)
         );
     }

@@ -11,10 +11,10 @@ public sealed class CaptureTests
     [Category(Tier.Slow)]
     public async Task A_capture_is_the_state_of_one_moment_while_writes_go_on()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();
-        string other = cluster.List.Select(m => m.Name).First(n => n != leader);
+        string other = cluster.Layout.Members.Select(m => m.Name).First(n => n != leader);
         for (byte i = 0; i < 30; i++)
         {
             await cluster[other].ProposeAsync(new[] { i });
@@ -34,7 +34,7 @@ public sealed class CaptureTests
         Assert.That(manifest.At.Term, Is.GreaterThan(0).And.LessThanOrEqualTo(manifest.SourceTerm));
         Assert.That(
             manifest.Configuration.Configuration.Members.Select(m => m.Name),
-            Is.EquivalentTo(cluster.List.Select(m => m.Name))
+            Is.EquivalentTo(cluster.Layout.Members.Select(m => m.Name))
         );
         Assert.That(Restored(snapshot.State, manifest).Select(p => p[0]), Is.EqualTo(Enumerable.Range(0, 30)));
     }
@@ -42,19 +42,19 @@ public sealed class CaptureTests
     [Test]
     public async Task Two_may_be_held_and_a_third_is_refused()
     {
-        await using RealCluster cluster = new(("alone", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("alone");
         await cluster.StartAsync("alone");
         await cluster["alone"].ProposeAsync(new byte[] { 1 });
         RaftSnapshot first = await cluster["alone"].CaptureSnapshotAsync(),
             second = await cluster["alone"].CaptureSnapshotAsync();
-        RaftException refused = await RealCluster.Thrown(() => cluster["alone"].CaptureSnapshotAsync().AsTask());
+        RaftException refused = await RaftCalls.Thrown(() => cluster["alone"].CaptureSnapshotAsync().AsTask());
         Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.Overloaded));
         first.Dispose();
         first.Dispose();
         using (await cluster["alone"].CaptureSnapshotAsync())
         {
             Assert.That(
-                (await RealCluster.Thrown(() => cluster["alone"].CaptureSnapshotAsync().AsTask())).Code,
+                (await RaftCalls.Thrown(() => cluster["alone"].CaptureSnapshotAsync().AsTask())).Code,
                 Is.EqualTo(RaftErrorCode.Overloaded),
                 "the second disposal gave nothing back"
             );
@@ -67,7 +67,7 @@ public sealed class CaptureTests
     [Test]
     public async Task Who_does_not_wait_leaves_nothing_behind()
     {
-        await using RealCluster cluster = new(("alone", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("alone");
         await cluster.StartAsync("alone");
         await cluster["alone"].ProposeAsync(new byte[] { 1 });
         using ManualResetEventSlim applying = new();
@@ -81,7 +81,7 @@ public sealed class CaptureTests
         applying.Wait();
         using CancellationTokenSource timeout = new(50);
         Assert.That(
-            (await RealCluster.Thrown(() => cluster["alone"].CaptureSnapshotAsync(timeout.Token).AsTask())).Code,
+            (await RaftCalls.Thrown(() => cluster["alone"].CaptureSnapshotAsync(timeout.Token).AsTask())).Code,
             Is.EqualTo(RaftErrorCode.DeadlineExceeded)
         );
         cluster.Machine("alone").OnApply = null;
@@ -98,7 +98,7 @@ public sealed class CaptureTests
     [Test]
     public async Task A_member_that_stopped_refuses_every_call_as_stopped()
     {
-        await using RealCluster cluster = new(("alone", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("alone");
         RaftNode node = await cluster.StartAsync("alone");
         await node.ProposeAsync(new byte[] { 1 });
         await node.DisposeAsync();
@@ -112,7 +112,7 @@ public sealed class CaptureTests
                 ]
         )
         {
-            RaftException refused = await RealCluster.Thrown(call);
+            RaftException refused = await RaftCalls.Thrown(call);
             Assert.That((refused.Code, refused.Outcome), Is.EqualTo((RaftErrorCode.Stopped, WriteOutcome.NotApplied)));
         }
     }
@@ -120,13 +120,13 @@ public sealed class CaptureTests
     [Test]
     public async Task A_member_that_failed_says_so()
     {
-        await using RealCluster cluster = new(("alone", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("alone");
         RaftNode node = await cluster.StartAsync("alone");
         await node.ProposeAsync(new byte[] { 1 });
         cluster.Machine("alone").OnApply = () => throw new InvalidOperationException("broken");
-        _ = await RealCluster.Thrown(() => node.ProposeAsync(new byte[] { 2 }).AsTask());
+        _ = await RaftCalls.Thrown(() => node.ProposeAsync(new byte[] { 2 }).AsTask());
         Assert.That(
-            (await RealCluster.Thrown(() => node.CaptureSnapshotAsync().AsTask())).Code,
+            (await RaftCalls.Thrown(() => node.CaptureSnapshotAsync().AsTask())).Code,
             Is.EqualTo(RaftErrorCode.Failed)
         );
     }

@@ -27,10 +27,10 @@ public sealed class CheckpointHostTests
         RaftNode node = await OpenAsync(machine);
         for (int i = 0; i < 12; i++)
         {
-            await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon());
+            await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon());
         }
-        await node.WaitAsync(s => s.CheckpointIndex >= 10, RealCluster.Soon());
-        await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon());
+        await node.WaitAsync(s => s.CheckpointIndex >= 10, RaftCalls.Soon());
+        await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon());
         long applied = node.Status.AppliedIndex;
         await node.DisposeAsync();
         Assert.That(machine.Taken[^1].Index, Is.EqualTo(applied));
@@ -44,9 +44,9 @@ public sealed class CheckpointHostTests
         RaftNode node = await OpenAsync(machine);
         for (int i = 0; i < 12 && node.Status.Failure is null; i++)
         {
-            await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon()));
+            await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon()));
         }
-        await node.WaitAsync(s => s.Failure is not null, RealCluster.Soon());
+        await node.WaitAsync(s => s.Failure is not null, RaftCalls.Soon());
         Assert.That(node.Status.Failure, Does.Contain("no space left"));
         int taken = machine.Taken.Count;
         await node.DisposeAsync();
@@ -63,22 +63,22 @@ public sealed class CheckpointHostTests
         RaftNode node = await OpenAsync(machine, () => MonotonicClock.Nanoseconds + Volatile.Read(ref ahead));
         for (int i = 0; i < 12; i++)
         {
-            await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon());
+            await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon());
         }
         Assert.That(machine.Taken, Has.Count.EqualTo(1), "one at a time");
         Volatile.Write(ref ahead, 600_000_000_000);
-        await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon()));
+        await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon()));
         for (int i = 0; i < 5; i++)
         {
-            await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon());
+            await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon());
         }
         Assert.That(node.Status.Failure, Is.Null);
         for (int i = 0; i < 40 && node.Status.Failure is null; i++)
         {
             Interlocked.Add(ref ahead, 2_000_000_000);
-            await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon()));
+            await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon()));
         }
-        await node.WaitAsync(s => s.Failure is not null, RealCluster.Soon());
+        await node.WaitAsync(s => s.Failure is not null, RaftCalls.Soon());
         Assert.That(node.Status.Failure, Does.Contain("is not on the disk after 60 s"));
         await node.DisposeAsync();
     }
@@ -88,9 +88,9 @@ public sealed class CheckpointHostTests
     {
         Machine machine = new();
         RaftNode node = await OpenAsync(machine);
-        await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon());
+        await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon());
         machine.List.OnApply = () => throw new InvalidOperationException("broken by the test");
-        await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RealCluster.Soon()));
+        await Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, RaftCalls.Soon()));
         await node.DisposeAsync();
         Assert.That(machine.Taken, Is.Empty, "its state may be half of an entry");
     }
@@ -124,7 +124,7 @@ public sealed class CheckpointHostTests
             7
         );
         RaftNode node = await RaftNode.OpenAsync(now is null ? settings : settings with { Now = now }, machine);
-        await node.WaitForLeaderAsync(RealCluster.Soon());
+        await node.WaitForLeaderAsync(RaftCalls.Soon());
         return node;
     }
 

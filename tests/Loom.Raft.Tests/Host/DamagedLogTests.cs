@@ -13,7 +13,7 @@ internal sealed class DamagedLogTests
     [Test]
     public async Task All_members_start_with_damaged_logs_and_lose_nothing()
     {
-        await using RealCluster cluster = await WrittenAsync();
+        await using InProcessCluster<RaftNode> cluster = await WrittenAsync();
         MemberId[] ids = [.. Names.Select(name => cluster[name].Status.MemberId)];
         ulong id = await StopAllAsync(cluster);
         for (int i = 0; i < Names.Length; i++)
@@ -31,9 +31,9 @@ internal sealed class DamagedLogTests
     [Category(Tier.Slow)]
     public async Task A_member_names_the_member_that_may_have_the_copy_and_changes_nothing()
     {
-        await using RealCluster cluster = await WrittenAsync();
+        await using InProcessCluster<RaftNode> cluster = await WrittenAsync();
         Damage(cluster.DirectoryOf("east"), await StopAllAsync(cluster), index => index == 20);
-        RaftException refused = await RealCluster.Thrown(() =>
+        RaftException refused = await RaftCalls.Thrown(() =>
             cluster.StartAsync("east", seekLimit: TimeSpan.FromSeconds(1))
         );
         Assert.That(
@@ -49,7 +49,7 @@ internal sealed class DamagedLogTests
     [Category(Tier.Slow)]
     public async Task A_running_leader_takes_a_damaged_entry_from_one_follower_for_the_other()
     {
-        await using RealCluster cluster = await WrittenAsync();
+        await using InProcessCluster<RaftNode> cluster = await WrittenAsync();
         await cluster.StopAsync("south");
         await WriteAsync(cluster, 50);
 
@@ -66,25 +66,25 @@ internal sealed class DamagedLogTests
         Assert.That(cluster[leader].Status.Failure, Is.Null);
     }
 
-    private static async Task<RealCluster> WrittenAsync()
+    private static async Task<InProcessCluster<RaftNode>> WrittenAsync()
     {
-        RealCluster cluster = RealCluster.OfThree();
+        InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         await cluster.StartAllAsync();
         await WriteAsync(cluster, 50);
         await cluster.AssertEqualAsync();
         return cluster;
     }
 
-    private static async Task WriteAsync(RealCluster cluster, int count)
+    private static async Task WriteAsync(InProcessCluster<RaftNode> cluster, int count)
     {
         for (int i = 0; i < count; i++)
         {
-            _ = await cluster["east"].ProposeAsync(BitConverter.GetBytes(i), RealCluster.Soon());
+            _ = await cluster["east"].ProposeAsync(BitConverter.GetBytes(i), RaftCalls.Soon());
         }
     }
 
     /// <summary>Returns the id of the cluster.</summary>
-    private static async Task<ulong> StopAllAsync(RealCluster cluster)
+    private static async Task<ulong> StopAllAsync(InProcessCluster<RaftNode> cluster)
     {
         ulong id = cluster["east"].Status.ClusterId;
         foreach (string name in Names)
@@ -94,16 +94,16 @@ internal sealed class DamagedLogTests
         return id;
     }
 
-    private static Task<RaftNode[]> StartTogetherAsync(RealCluster cluster, params string[] names) =>
+    private static Task<RaftNode[]> StartTogetherAsync(InProcessCluster<RaftNode> cluster, params string[] names) =>
         Task.WhenAll(names.Select(name => cluster.StartAsync(name)));
 
-    private static async Task AssertAllThereAsync(RealCluster cluster, int count)
+    private static async Task AssertAllThereAsync(InProcessCluster<RaftNode> cluster, int count)
     {
-        foreach (RaftNode node in cluster.Nodes)
+        foreach (RaftNode node in cluster.Running)
         {
-            await node.WaitForLeaderAsync(RealCluster.Soon());
+            await node.WaitForLeaderAsync(RaftCalls.Soon());
         }
-        _ = await cluster[await cluster.LeaderAsync()].ReadBarrierAsync(RealCluster.Soon());
+        _ = await cluster[await cluster.LeaderAsync()].ReadBarrierAsync(RaftCalls.Soon());
         await cluster.AssertEqualAsync();
         Assert.That(cluster.Machine("east").Payloads, Has.Count.EqualTo(count));
     }

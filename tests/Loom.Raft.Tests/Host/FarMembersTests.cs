@@ -14,16 +14,16 @@ public sealed class FarMembersTests
     [Category(Tier.Slow)]
     public async Task A_far_voter_and_a_far_standby_answer_before_the_leader_commits_and_reads_see_it()
     {
-        await using RealCluster cluster = new(
-            ("east", MemberRole.Voter),
-            ("west", MemberRole.Voter),
-            ("south", MemberRole.Voter),
-            ("spare", MemberRole.Standby)
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster(
+            "east",
+            "west",
+            "south",
+            "spare/standby"
         );
-        cluster.Change = options =>
+        cluster.Settings().Change = options =>
         {
             TimeSpan held = TimeSpan.FromMilliseconds(options.Name == "spare" ? 20 : 100);
-            options.TestPeerDelays = cluster.List.ToDictionary(m => m.Datacenter, _ => held);
+            options.TestPeerDelays = cluster.Layout.Members.ToDictionary(m => m.Datacenter, _ => held);
             options.ElectionTimeout = TimeSpan.FromSeconds(3);
         };
         await cluster.StartAllAsync();
@@ -41,9 +41,9 @@ public sealed class FarMembersTests
     {
         for (int i = 0; i < Attempts; i++)
         {
-            ProposalResult written = await member.ProposeAsync(new byte[1], RealCluster.Soon());
+            ProposalResult written = await member.ProposeAsync(new byte[1], RaftCalls.Soon());
             RaftNodeStatus status = leader.Status;
-            Assert.That(await leader.ReadBarrierAsync(RealCluster.Soon()), Is.GreaterThanOrEqualTo(written.Index));
+            Assert.That(await leader.ReadBarrierAsync(RaftCalls.Soon()), Is.GreaterThanOrEqualTo(written.Index));
             if (status.Role == ReplicaRole.Leader && status.CommitIndex < written.Index)
             {
                 return true;

@@ -14,7 +14,7 @@ public sealed class FirstFlagsTests
     [Test]
     public async Task The_first_member_of_a_grown_cluster_joins_it_again([Values] bool isDamaged)
     {
-        await using RealCluster cluster = await GrownAsync();
+        await using InProcessCluster<RaftNode> cluster = await GrownAsync();
         await cluster.StopAsync("east");
         if (isDamaged)
         {
@@ -25,9 +25,9 @@ public sealed class FirstFlagsTests
             Directory.Delete(cluster.DirectoryOf("east"), recursive: true);
         }
 
-        cluster.ListenTime = ListenTime;
+        cluster.Settings().ListenTime = ListenTime;
         RaftNode east = await StartAloneAsync(cluster);
-        await east.WaitAsync(status => status.ClusterId != 0, RealCluster.Soon());
+        await east.WaitAsync(status => status.ClusterId != 0, RaftCalls.Soon());
         Assert.That(east.Status.ClusterId, Is.EqualTo(cluster["west"].Status.ClusterId));
         await UntilVotesAsync(east);
         await cluster.AssertEqualAsync();
@@ -36,23 +36,23 @@ public sealed class FirstFlagsTests
     [Test]
     public async Task A_cluster_that_formed_while_the_first_one_was_down_ends_when_that_one_calls()
     {
-        await using RealCluster cluster = await GrownAsync();
-        foreach (InitialMember member in cluster.List)
+        await using InProcessCluster<RaftNode> cluster = await GrownAsync();
+        foreach (InitialMember member in cluster.Layout.Members)
         {
             await cluster.StopAsync(member.Name);
         }
         Directory.Delete(cluster.DirectoryOf("east"), recursive: true);
         RaftNode second = await StartAloneAsync(cluster);
-        _ = await second.ProposeAsync("second"u8.ToArray(), RealCluster.Soon());
+        _ = await second.ProposeAsync("second"u8.ToArray(), RaftCalls.Soon());
 
         await cluster.StartAsync("west");
         await cluster.StartAsync("south");
-        RaftException ended = await RealCluster.Thrown(() => second.WaitAsync(_ => false, RealCluster.Soon()));
+        RaftException ended = await RaftCalls.Thrown(() => second.WaitAsync(_ => false, RaftCalls.Soon()));
         Assert.That(ended.Message, Does.Contain("belongs to a second cluster").And.Contain("Keep this directory"));
-        _ = await cluster["west"].ProposeAsync("first"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster["west"].ProposeAsync("first"u8.ToArray(), RaftCalls.Soon());
 
         await cluster.StopAsync("east");
-        RaftException again = await RealCluster.Thrown(() => StartAloneAsync(cluster));
+        RaftException again = await RaftCalls.Thrown(() => StartAloneAsync(cluster));
         Assert.That(
             (again.Code, again.Message),
             Is.EqualTo(
@@ -68,24 +68,21 @@ public sealed class FirstFlagsTests
     public async Task Emptied_voters_form_nothing_beside_a_standby_that_has_the_data()
     {
         string[] voters = ["east", "west", "south"];
-        await using RealCluster cluster = new([
-            .. voters.Select(name => (name, MemberRole.Voter)),
-            ("spare", MemberRole.Standby),
-        ]);
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster([.. voters, "spare/standby"]);
         await cluster.StartAllAsync();
-        _ = await cluster["spare"].ProposeAsync("x"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster["spare"].ProposeAsync("x"u8.ToArray(), RaftCalls.Soon());
         foreach (string name in voters)
         {
             await cluster.StopAsync(name);
             Directory.Delete(cluster.DirectoryOf(name), recursive: true);
         }
 
-        cluster.ListenTime = ListenTime;
+        cluster.Settings().ListenTime = ListenTime;
         foreach (string name in voters)
         {
             await cluster.StartAsync(name);
         }
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         while (
             !voters.All(name =>
                 cluster[name].Status.Problem?.Contains("loom recover", StringComparison.Ordinal) == true
@@ -101,8 +98,8 @@ public sealed class FirstFlagsTests
     [Test]
     public async Task A_member_that_joins_without_a_token_takes_that_of_its_cluster()
     {
-        await using RealCluster cluster = await GrownAsync("restored");
-        Assert.That(cluster.Nodes.Select(node => node.ClusterToken), Is.All.EqualTo("restored"));
+        await using InProcessCluster<RaftNode> cluster = await GrownAsync("restored");
+        Assert.That(cluster.Running.Select(node => node.ClusterToken), Is.All.EqualTo("restored"));
 
         await cluster.StopAsync("west");
         await UntilVotesAsync(await cluster.StartAsync("west", options => options.JoinOnly = true));
@@ -111,12 +108,12 @@ public sealed class FirstFlagsTests
         await UntilVotesAsync(await cluster.StartAsync("south", options => options.JoinOnly = true));
     }
 
-    private static async Task<RealCluster> GrownAsync(string token = "loom-cluster")
+    private static async Task<InProcessCluster<RaftNode>> GrownAsync(string token = "loom-cluster")
     {
-        RealCluster cluster = RealCluster.OfThree();
+        InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         RaftNode east = await StartAloneAsync(cluster, token);
-        _ = await east.ProposeAsync("first"u8.ToArray(), RealCluster.Soon());
-        InitialMember[] added = [.. cluster.List.Skip(1)];
+        _ = await east.ProposeAsync("first"u8.ToArray(), RaftCalls.Soon());
+        InitialMember[] added = [.. cluster.Layout.Members.Skip(1)];
         await east.ChangeMembersAsync(
             new([
                 .. added.Select(
@@ -124,19 +121,19 @@ public sealed class FirstFlagsTests
                         MemberStep.Add(new MemberId((ulong)i + 1), m.Name, m.Datacenter, MemberRole.Joining, m.PeerUrls)
                 ),
             ]),
-            RealCluster.Soon()
+            RaftCalls.Soon()
         );
         foreach (InitialMember member in added)
         {
             await cluster.StartAsync(member.Name, options => options.JoinOnly = true);
         }
-        await Task.WhenAll(cluster.Nodes.Select(UntilVotesAsync));
+        await Task.WhenAll(cluster.Running.Select(UntilVotesAsync));
         return cluster;
     }
 
-    private static Task<RaftNode> StartAloneAsync(RealCluster cluster, string token = "loom-cluster") =>
+    private static Task<RaftNode> StartAloneAsync(InProcessCluster<RaftNode> cluster, string token = "loom-cluster") =>
         cluster.StartAsync("east", options =>
-            (options.InitialCluster, options.ClusterToken) = ([cluster.List[0]], token)
+            (options.InitialCluster, options.ClusterToken) = ([cluster.Layout.Members[0]], token)
         );
 
     private static Task UntilVotesAsync(RaftNode node) =>
@@ -146,6 +143,6 @@ public sealed class FirstFlagsTests
                 && node.Configuration is { IsJoint: false } now
                 && now.Voters.Count() == 3
                 && now.Find(status.MemberId)?.Role == MemberRole.Voter,
-            RealCluster.Soon()
+            RaftCalls.Soon()
         );
 }

@@ -15,7 +15,7 @@ public sealed class FormationTests
     [Test]
     public async Task A_thread_that_fails_before_the_cluster_has_formed_is_told_at_once()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         using ReplicaHost host = new(RaftNode.SettingsFor(cluster.Options("east"), 7), new ListMachine());
         host.Start(CancellationToken.None);
         ((IPeerEvents)host).Failed(new InvalidOperationException("the thread of a channel"));
@@ -33,12 +33,12 @@ public sealed class FormationTests
     [Category(Tier.Slow)]
     public async Task The_first_write_waits_for_the_state_of_a_cluster_that_has_formed()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         List<RaftNode> nodes = [];
         try
         {
             using ManualResetEventSlim opening = new();
-            foreach (InitialMember member in cluster.List)
+            foreach (InitialMember member in cluster.Layout.Members)
             {
                 ListMachine machine = new() { OnOpen = nodes.Count == 0 ? opening.Wait : null };
                 nodes.Add(
@@ -48,7 +48,7 @@ public sealed class FormationTests
                     )
                 );
             }
-            Task<ProposalResult> first = nodes[0].ProposeAsync(new byte[] { 1 }, RealCluster.Soon()).AsTask();
+            Task<ProposalResult> first = nodes[0].ProposeAsync(new byte[] { 1 }, RaftCalls.Soon()).AsTask();
             await Task.Delay(2500);
             Assert.That(first.IsCompleted, Is.False, "it was refused");
             opening.Set();
@@ -70,14 +70,14 @@ public sealed class FormationTests
     [Test]
     public async Task A_member_that_was_reached_while_the_cluster_forms_is_in_no_trouble()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         await using RaftNode first = await RaftNode.OpenAsync(
-            RaftNode.SettingsFor(cluster.Options(cluster.List[0].Name), 7),
+            RaftNode.SettingsFor(cluster.Options(cluster.Layout.Members[0].Name), 7),
             new ListMachine()
         );
         Assert.That(() => InTrouble(first), Is.EqualTo(2).After(60_000, 10));
         await using RaftNode second = await RaftNode.OpenAsync(
-            RaftNode.SettingsFor(cluster.Options(cluster.List[1].Name), 8),
+            RaftNode.SettingsFor(cluster.Options(cluster.Layout.Members[1].Name), 8),
             new ListMachine()
         );
         Assert.That(() => InTrouble(first), Is.EqualTo(1).After(60_000, 10));
@@ -93,11 +93,11 @@ public sealed class FormationTests
     [Category(Tier.Slow)]
     public async Task Formation_waits_for_no_back_off()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         List<RaftNode> nodes = [];
         try
         {
-            foreach (InitialMember member in cluster.List)
+            foreach (InitialMember member in cluster.Layout.Members)
             {
                 HostSettings settings = RaftNode.SettingsFor(cluster.Options(member.Name), (ulong)nodes.Count + 7);
                 settings = settings with
@@ -109,7 +109,7 @@ public sealed class FormationTests
             }
             foreach (RaftNode node in nodes)
             {
-                await node.WaitForLeaderAsync(RealCluster.Soon());
+                await node.WaitForLeaderAsync(RaftCalls.Soon());
             }
         }
         finally

@@ -20,7 +20,7 @@ public sealed class FullDiskTests
     [Category(Tier.Slow)]
     public async Task A_lone_member_pauses_and_goes_on_by_itself()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         FullFiles disk = new();
         await using RaftNode node = await RaftNode.OpenAsync(
             RaftNode.SettingsFor(cluster.Options("solo"), 5) with
@@ -29,10 +29,10 @@ public sealed class FullDiskTests
             },
             new ListMachine()
         );
-        _ = await node.ProposeAsync(Large, RealCluster.Soon());
+        _ = await node.ProposeAsync(Large, RaftCalls.Soon());
         disk.Full = true;
         Task<ProposalResult>[] calls = [.. Enumerable.Range(0, Writes).Select(_ => node.ProposeAsync(Large).AsTask())];
-        await node.WaitAsync(status => status.LogPause is not null, RealCluster.Soon());
+        await node.WaitAsync(status => status.LogPause is not null, RaftCalls.Soon());
         RaftNodeStatus paused = node.Status;
         Assert.That(paused.LogPause, Does.Contain("No space left"));
         Assert.That((paused.Failure, paused.Role), Is.EqualTo(((string?)null, ReplicaRole.Leader)));
@@ -43,14 +43,14 @@ public sealed class FullDiskTests
         );
         disk.Full = false;
         await Task.WhenAll(calls).WaitAsync(Wait.Timeout);
-        await node.WaitAsync(status => status.LogPause is null, RealCluster.Soon());
+        await node.WaitAsync(status => status.LogPause is null, RaftCalls.Soon());
     }
 
     [Test]
     [Category(Tier.Slow)]
     public async Task A_paused_member_closes_in_time_and_keeps_what_it_acknowledged()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         FullFiles disk = new();
         ListMachine machine = new();
         int acknowledged;
@@ -64,13 +64,13 @@ public sealed class FullDiskTests
             )
         )
         {
-            _ = await node.ProposeAsync(Large, RealCluster.Soon());
+            _ = await node.ProposeAsync(Large, RaftCalls.Soon());
             disk.Full = true;
             Task<ProposalResult>[] calls =
             [
                 .. Enumerable.Range(0, Writes).Select(_ => node.ProposeAsync(Large).AsTask()),
             ];
-            await node.WaitAsync(status => status.LogPause is not null, RealCluster.Soon());
+            await node.WaitAsync(status => status.LogPause is not null, RaftCalls.Soon());
             await node.DisposeAsync().AsTask().WaitAsync(Wait.Timeout);
             foreach (Task<ProposalResult> call in calls)
             {
@@ -81,7 +81,7 @@ public sealed class FullDiskTests
 
         ListMachine again = new();
         await using RaftNode next = await RaftNode.OpenAsync(cluster.Options("solo"), again);
-        _ = await next.ReadBarrierAsync(RealCluster.Soon());
+        _ = await next.ReadBarrierAsync(RaftCalls.Soon());
         Assert.That(again.Payloads, Has.Count.GreaterThanOrEqualTo(acknowledged));
     }
 
@@ -92,7 +92,7 @@ public sealed class FullDiskTests
     [Category(Tier.Slow)]
     public async Task A_leader_with_a_full_disk_hands_over_and_catches_up_later()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         SortedDictionary<string, FullFiles> disks = new(StringComparer.Ordinal);
         SortedDictionary<string, RaftNode> nodes = new(StringComparer.Ordinal);
         ulong seed = 99;
@@ -114,7 +114,7 @@ public sealed class FullDiskTests
 
         foreach (RaftNode node in nodes.Values)
         {
-            await node.WaitForLeaderAsync(RealCluster.Soon());
+            await node.WaitForLeaderAsync(RaftCalls.Soon());
         }
         string leader = nodes.First(n => n.Value.Status.Role == ReplicaRole.Leader).Key;
         RaftNode other = nodes.First(n => n.Key != leader).Value;
@@ -133,13 +133,13 @@ public sealed class FullDiskTests
         }
 
         Assert.That(refused, Is.Zero, "the other two go on");
-        await nodes[leader].WaitAsync(status => status.Role != ReplicaRole.Leader, RealCluster.Soon());
+        await nodes[leader].WaitAsync(status => status.Role != ReplicaRole.Leader, RaftCalls.Soon());
         RaftNodeStatus full = nodes[leader].Status;
         Assert.That((full.LogPause is not null, full.Failure), Is.EqualTo((true, (string?)null)));
         disks[leader].Full = false;
         long committed = other.Status.CommitIndex;
         await nodes[leader]
-            .WaitAsync(status => status.AppliedIndex >= committed && status.LogPause is null, RealCluster.Soon());
+            .WaitAsync(status => status.AppliedIndex >= committed && status.LogPause is null, RaftCalls.Soon());
         foreach (RaftNode node in nodes.Values)
         {
             await node.DisposeAsync();
@@ -152,33 +152,33 @@ public sealed class FullDiskTests
     [Test]
     public async Task An_applier_without_space_waits_and_goes_on_by_itself()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo");
         ListMachine machine = cluster.Machine("solo");
-        _ = await node.ProposeAsync("a"u8.ToArray(), RealCluster.Soon());
+        _ = await node.ProposeAsync("a"u8.ToArray(), RaftCalls.Soon());
         machine.Problem = "no space for records";
-        Task<ProposalResult> call = node.ProposeAsync("b"u8.ToArray(), RealCluster.Soon()).AsTask();
-        await node.WaitAsync(status => status.ApplyPause == "no space for records", RealCluster.Soon());
+        Task<ProposalResult> call = node.ProposeAsync("b"u8.ToArray(), RaftCalls.Soon()).AsTask();
+        await node.WaitAsync(status => status.ApplyPause == "no space for records", RaftCalls.Soon());
         Assert.That(
             (call.IsCompleted, machine.Payloads.Count, node.Status.Failure),
             Is.EqualTo((false, 1, (string?)null))
         );
         machine.Problem = null;
         Assert.That((await call).Result, Is.EqualTo(2));
-        await node.WaitAsync(status => status.ApplyPause is null, RealCluster.Soon());
+        await node.WaitAsync(status => status.ApplyPause is null, RaftCalls.Soon());
 
         machine.Problem = "again";
-        Task<ProposalResult> open = node.ProposeAsync("c"u8.ToArray(), RealCluster.Soon()).AsTask();
-        await node.WaitAsync(status => status.ApplyPause is not null, RealCluster.Soon());
+        Task<ProposalResult> open = node.ProposeAsync("c"u8.ToArray(), RaftCalls.Soon()).AsTask();
+        await node.WaitAsync(status => status.ApplyPause is not null, RaftCalls.Soon());
         await cluster.StopAsync("solo").WaitAsync(Wait.Timeout);
         Assert.That(machine.Closed);
         Assert.That(
-            (await RealCluster.Thrown(async () => await open)).Outcome,
+            (await RaftCalls.Thrown(async () => await open)).Outcome,
             Is.EqualTo(WriteOutcome.Unknown),
             "it is in the log"
         );
         RaftNode again = await cluster.StartAsync("solo");
-        _ = await again.ReadBarrierAsync(RealCluster.Soon());
+        _ = await again.ReadBarrierAsync(RaftCalls.Soon());
         Assert.That(cluster.Machine("solo").Payloads, Has.Count.EqualTo(3));
     }
 
@@ -189,30 +189,30 @@ public sealed class FullDiskTests
     [Test]
     public async Task On_a_nearly_full_disk_a_replay_takes_in_what_fits()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         await using (RaftNode node = await RaftNode.OpenAsync(cluster.Options("solo"), new ListMachine()))
         {
             for (int i = 0; i < 40; i++)
             {
-                _ = await node.ProposeAsync(new byte[] { (byte)i }, RealCluster.Soon());
+                _ = await node.ProposeAsync(new byte[] { (byte)i }, RaftCalls.Soon());
             }
         }
 
         ListMachine machine = new() { Space = 37 };
         await using RaftNode again = await RaftNode.OpenAsync(cluster.Options("solo"), machine);
-        await again.WaitAsync(status => status.ApplyPause is not null, RealCluster.Soon());
+        await again.WaitAsync(status => status.ApplyPause is not null, RaftCalls.Soon());
         Assert.That(machine.Payloads.Select(payload => (int)payload[0]), Is.EqualTo(Enumerable.Range(0, 37)));
         machine.Space = int.MaxValue;
-        _ = await again.ReadBarrierAsync(RealCluster.Soon());
+        _ = await again.ReadBarrierAsync(RaftCalls.Soon());
         Assert.That(machine.Payloads.Select(payload => (int)payload[0]), Is.EqualTo(Enumerable.Range(0, 40)));
-        Assert.That((await again.ProposeAsync(new byte[] { 40 }, RealCluster.Soon())).Result, Is.EqualTo(41));
+        Assert.That((await again.ProposeAsync(new byte[] { 40 }, RaftCalls.Soon())).Result, Is.EqualTo(41));
     }
 
     [Test]
     public async Task A_new_member_without_space_for_its_log_is_told_what_to_do()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
-        RaftException refused = await RealCluster.Thrown(async () =>
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
+        RaftException refused = await RaftCalls.Thrown(async () =>
             await RaftNode.OpenAsync(
                 RaftNode.SettingsFor(cluster.Options("solo"), 5) with
                 {
@@ -225,7 +225,7 @@ public sealed class FullDiskTests
         Assert.That(refused.Message, Does.Contain("No space left").And.Contain("Free some space"));
 
         // The directory is not locked, and what the first attempt left is no obstacle.
-        _ = await (await cluster.StartAsync("solo")).ReadBarrierAsync(RealCluster.Soon());
+        _ = await (await cluster.StartAsync("solo")).ReadBarrierAsync(RaftCalls.Soon());
     }
 
     private sealed class FullFiles : IFileSystem

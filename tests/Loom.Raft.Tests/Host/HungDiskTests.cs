@@ -13,7 +13,7 @@ public sealed class HungDiskTests
     [Category(Tier.Slow)]
     public async Task A_leader_whose_flush_hangs_hands_over()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         SortedDictionary<string, HangingFiles> disks = new(StringComparer.Ordinal);
         SortedDictionary<string, RaftNode> nodes = new(StringComparer.Ordinal);
         ulong seed = 77;
@@ -29,7 +29,7 @@ public sealed class HungDiskTests
         }
         foreach (RaftNode node in nodes.Values)
         {
-            await node.WaitForLeaderAsync(RealCluster.Soon());
+            await node.WaitForLeaderAsync(RaftCalls.Soon());
         }
         string leader = nodes.First(n => n.Value.Status.Role == ReplicaRole.Leader).Key;
         string other = nodes.First(n => n.Value.Status.Role != ReplicaRole.Leader).Key;

@@ -13,7 +13,7 @@ public sealed class LargeClusterTests
     [Category(Tier.Slow)]
     public async Task An_emptied_member_of_a_full_cluster_waits_for_a_free_place_and_writes_go_on()
     {
-        await using RealCluster cluster = Listed(voters: 3, standbys: 60);
+        await using InProcessCluster<RaftNode> cluster = Listed(voters: 3, standbys: 60);
         await cluster.StartAllAsync("m0", "m1", "m2", "m3");
         RaftNode voter = cluster["m0"];
         Assert.That(() => Named(voter, "m3").Incarnation, Is.Not.Zero.After(60_000, 20));
@@ -25,26 +25,26 @@ public sealed class LargeClusterTests
             () => string.Join(' ', emptied.Status.Peers.Select(peer => peer.Problem)),
             Does.Contain("remove a member that is not needed").After(60_000, 20)
         );
-        _ = await voter.ProposeAsync("goes on"u8.ToArray(), RealCluster.Soon());
+        _ = await voter.ProposeAsync("goes on"u8.ToArray(), RaftCalls.Soon());
 
-        _ = await voter.ChangeMembersAsync(new([MemberStep.Remove(Named(voter, "m62").Id)]), RealCluster.Soon());
+        _ = await voter.ChangeMembersAsync(new([MemberStep.Remove(Named(voter, "m62").Id)]), RaftCalls.Soon());
         Assert.That(() => voter.Configuration.Find(old), Is.Null.After(60_000, 20));
-        _ = await emptied.ReadBarrierAsync(RealCluster.Soon());
+        _ = await emptied.ReadBarrierAsync(RaftCalls.Soon());
     }
 
     [TestCase(10, 0, "10 voters, and it may have 9; make the other members standbys")]
     [TestCase(3, 61, "64 members, and it may have 63")]
     public async Task A_list_that_is_too_large_is_refused(int voters, int standbys, string why)
     {
-        await using RealCluster cluster = Listed(voters, standbys);
-        Assert.That((await RealCluster.Thrown(() => cluster.StartAsync("m0"))).Message, Does.Contain(why));
+        await using InProcessCluster<RaftNode> cluster = Listed(voters, standbys);
+        Assert.That((await RaftCalls.Thrown(() => cluster.StartAsync("m0"))).Message, Does.Contain(why));
     }
 
     /// <summary>The list that <c>etcdctl member add</c> prints has no roles, so each standby looks like a voter.</summary>
     [Test]
     public async Task A_member_that_only_joins_may_list_more_than_nine_voters()
     {
-        await using RealCluster cluster = Listed(voters: 10, standbys: 0);
+        await using InProcessCluster<RaftNode> cluster = Listed(voters: 10, standbys: 0);
         RaftNode joining = await cluster.StartAsync("m0", options => options.JoinOnly = true);
         Assert.That(joining.Status.ClusterId, Is.Zero);
 
@@ -80,11 +80,9 @@ public sealed class LargeClusterTests
 
     private static Member Named(RaftNode node, string name) => node.Configuration.Members.First(m => m.Name == name);
 
-    private static RealCluster Listed(int voters, int standbys) =>
-        new([
-            .. Enumerable
-                .Range(0, voters + standbys)
-                .Select(i => ($"m{i}", i < voters ? MemberRole.Voter : MemberRole.Standby)),
+    private static InProcessCluster<RaftNode> Listed(int voters, int standbys) =>
+        RaftNodeKind.NewCluster([
+            .. Enumerable.Range(0, voters + standbys).Select(i => i < voters ? $"m{i}" : $"m{i}/standby"),
         ]);
 
     private static Configuration Cluster(int voters, int standbys) =>

@@ -17,7 +17,7 @@ public sealed class LateLoopTests
     [Category(Tier.Slow)]
     public async Task A_member_whose_loop_hangs_leaves_its_port_at_once_and_its_directory_when_the_loop_ends()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         using ManualResetEventSlim go = new(true);
         HostSettings settings = RaftNode.SettingsFor(cluster.Options("east"), 7) with
         {
@@ -33,17 +33,17 @@ public sealed class LateLoopTests
         ListMachine machine = new();
         RaftNode east = await RaftNode.OpenAsync(settings, machine);
         await cluster.StartAllAsync("west", "south");
-        await east.WaitForLeaderAsync(RealCluster.Soon());
-        Assert.That(Connects(cluster.PortOf("east")), Is.True);
+        await east.WaitForLeaderAsync(RaftCalls.Soon());
+        Assert.That(Connects(cluster.Layout.PeerPortOf("east")), Is.True);
         try
         {
             go.Reset();
-            await east.DisposeAsync().AsTask().WaitAsync(RealCluster.Soon());
-            Assert.That(Connects(cluster.PortOf("east")), Is.False, "the port is closed");
+            await east.DisposeAsync().AsTask().WaitAsync(RaftCalls.Soon());
+            Assert.That(Connects(cluster.Layout.PeerPortOf("east")), Is.False, "the port is closed");
             Assert.That(() => cluster["west"].Status.Peers.Count(p => p.Connected), Is.EqualTo(1).After(60_000, 10));
             Assert.That(machine.Closed, Is.False, "the loop may still use it");
             Assert.That(
-                (await RealCluster.Thrown(() => cluster.StartAsync("east"))).Code,
+                (await RaftCalls.Thrown(() => cluster.StartAsync("east"))).Code,
                 Is.EqualTo(RaftErrorCode.CannotOpen),
                 "the directory is locked"
             );
@@ -54,10 +54,10 @@ public sealed class LateLoopTests
         }
         Assert.That(() => machine.Closed, Is.True.After(60_000, 10));
         await Wait.UntilAsync(() => StartsAsync(cluster, "east"), "the directory stayed locked");
-        await cluster["east"].WaitForLeaderAsync(RealCluster.Soon());
+        await cluster["east"].WaitForLeaderAsync(RaftCalls.Soon());
     }
 
-    private static async Task<bool> StartsAsync(RealCluster cluster, string name)
+    private static async Task<bool> StartsAsync(InProcessCluster<RaftNode> cluster, string name)
     {
         try
         {

@@ -12,10 +12,10 @@ public sealed class LeaderPlacementHostTests
     [Category(Tier.Slow)]
     public async Task The_leader_moves_to_the_preferred_datacenter_and_no_write_fails()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
-        cluster.Change = o => o.PreferredDatacenters = ["dc-south", "dc-west"];
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
+        cluster.Settings().Change = o => o.PreferredDatacenters = ["dc-south", "dc-west"];
         await cluster.StartAllAsync();
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         for (int i = 0; await cluster.LeaderAsync() != "south"; i++)
         {
             limit.ThrowIfCancellationRequested();
@@ -33,10 +33,10 @@ public sealed class LeaderPlacementHostTests
     [Category(Tier.Slow)]
     public async Task The_setting_of_the_cluster_overrules_the_option()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
-        cluster.Change = o => o.PreferredDatacenters = ["dc-south"];
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
+        cluster.Settings().Change = o => o.PreferredDatacenters = ["dc-south"];
         await cluster.StartAllAsync();
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         while (await cluster.LeaderAsync() != "south")
         {
             await Task.Delay(20, limit);

@@ -20,8 +20,8 @@ public sealed class LeavingTests
     [TestCase(false, TestName = "The voters stop in turn, the leader first, and the cluster goes on")]
     public async Task Voters_leave(bool atOnce)
     {
-        await using RealCluster cluster = Create([.. Old, .. New]);
-        cluster.Change = options =>
+        await using InProcessCluster<RaftNode> cluster = Create([.. Old, .. New]);
+        cluster.Settings().Change = options =>
             (options.LeaveOnStop, options.AutopilotFailoverDelay) = (Old.Contains(options.Name), TimeSpan.Zero);
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();
@@ -48,7 +48,7 @@ public sealed class LeavingTests
     [TestCase("east1", 1, "after 1 s, ")]
     public async Task A_voter_without_a_fit_standby_warns_and_stops_as_a_voter(string voter, int seconds, string why)
     {
-        await using RealCluster cluster = Create([.. Old, "east2"]);
+        await using InProcessCluster<RaftNode> cluster = Create([.. Old, "east2"]);
         Warnings log = new();
         await cluster.StartAsync(voter, options =>
             (options.LeaveOnStop, options.RequestTimeout, options.LoggerFactory) = (
@@ -69,8 +69,8 @@ public sealed class LeavingTests
     [Test]
     public async Task A_dead_standby_is_removed_and_is_told_so_when_it_returns()
     {
-        await using RealCluster cluster = Create([.. Old, "east2"]);
-        cluster.Change = options =>
+        await using InProcessCluster<RaftNode> cluster = Create([.. Old, "east2"]);
+        cluster.Settings().Change = options =>
             (options.AutopilotFailoverDelay, options.AutopilotRemovalDelay) = (
                 TimeSpan.FromSeconds(1),
                 TimeSpan.FromHours(1)
@@ -79,7 +79,7 @@ public sealed class LeavingTests
         await cluster.StopAsync("east2");
 
         await ChangeAsync(cluster["east1"], new([]) { Setting = (ClusterSettings.RemovalDelay, "5s") });
-        await Wait.UntilAsync(() => cluster.Nodes.All(node => node.Configuration.Members.Count == 3));
+        await Wait.UntilAsync(() => cluster.Running.All(node => node.Configuration.Members.Count == 3));
         Assert.That(cluster["east1"].Configuration.Setting(DeadStandbys.Record), Is.Null);
         await IsToldItsRemovalAsync(cluster, "east2");
     }
@@ -87,12 +87,12 @@ public sealed class LeavingTests
     [Test]
     public async Task A_new_member_takes_the_address_of_a_dead_standby_and_not_of_a_live_one()
     {
-        await using RealCluster cluster = Create([.. Old, "east2"]);
+        await using InProcessCluster<RaftNode> cluster = Create([.. Old, "east2"]);
 
         // A member counts as dead after two election timeouts. A stall of this machine must not be that long.
-        cluster.Change = options => options.ElectionTimeout = TimeSpan.FromSeconds(4);
+        cluster.Settings().Change = options => options.ElectionTimeout = TimeSpan.FromSeconds(4);
         await StartWithStandbyAsync(cluster);
-        InitialMember successor = cluster.List[3] with { Name = "east3" };
+        InitialMember successor = cluster.Layout.Members[3] with { Name = "east3" };
         MembershipChange add = new([
             MemberStep.Add(new MemberId(0xe3), "east3", "east", MemberRole.Standby, successor.PeerUrls),
         ]);
@@ -104,33 +104,35 @@ public sealed class LeavingTests
         await cluster.StopAsync("east2");
         await Wait.UntilAsync(() => TryAsync(cluster["west1"], add), refusal => refusal is null);
         RaftNode joined = await cluster.StartAsync("east3", options =>
-            (options.JoinOnly, options.InitialCluster) = (true, [.. cluster.List.Take(3), successor])
+            (options.JoinOnly, options.InitialCluster) = (true, [.. cluster.Layout.Members.Take(3), successor])
         );
         await WriteAsync(joined);
 
         // Its old address is in use, so it returns at another one.
-        InitialMember moved = cluster.List[3] with { PeerUrls = [$"http://127.0.0.1:{FreePorts.Take()}"] };
-        cluster.Change = options => options.InitialCluster = [.. cluster.List.Take(3), moved];
+        InitialMember moved = cluster.Layout.Members[3] with { PeerUrls = [$"http://127.0.0.1:{FreePorts.Take()}"] };
+        cluster.Settings().Change = options => options.InitialCluster = [.. cluster.Layout.Members.Take(3), moved];
         await IsToldItsRemovalAsync(cluster, "east2");
         await WriteAsync(joined);
         Assert.That(Roles(joined), Is.EqualTo("east1:Voter east3:Standby south1:Voter west1:Voter"));
     }
 
     /// <summary>The names without their digit are the datacenters. Those with a 1 vote.</summary>
-    private static RealCluster Create(string[] names) =>
-        new([
-            .. names.Select(name => ($"{name}@{name[..^1]}", name[^1] == '1' ? MemberRole.Voter : MemberRole.Standby)),
+    private static InProcessCluster<RaftNode> Create(string[] names) =>
+        RaftNodeKind.NewCluster([
+            .. names.Select(name => name[^1] == '1' ? $"{name}@{name[..^1]}" : $"{name}@{name[..^1]}/standby"),
         ]);
 
     /// <summary>The standby has been heard.</summary>
-    private static async Task StartWithStandbyAsync(RealCluster cluster)
+    private static async Task StartWithStandbyAsync(InProcessCluster<RaftNode> cluster)
     {
         await cluster.StartAllAsync();
-        await Wait.UntilAsync(() => cluster.Nodes.All(node => node.Configuration.Members.All(m => m.Incarnation != 0)));
+        await Wait.UntilAsync(() =>
+            cluster.Running.All(node => node.Configuration.Members.All(m => m.Incarnation != 0))
+        );
     }
 
     /// <summary>It hears of it at its start, or a moment later if the others were slow to respond.</summary>
-    private static async Task IsToldItsRemovalAsync(RealCluster cluster, string name)
+    private static async Task IsToldItsRemovalAsync(InProcessCluster<RaftNode> cluster, string name)
     {
         string? told;
         try

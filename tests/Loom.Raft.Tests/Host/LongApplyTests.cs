@@ -13,13 +13,13 @@ public sealed class LongApplyTests
     public async Task An_entry_that_takes_over_a_second_leaves_one_line()
     {
         LogLines log = new();
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo", options => options.LoggerFactory = new Factory(log));
-        await node.ProposeAsync(new byte[10], RealCluster.Soon());
+        await node.ProposeAsync(new byte[10], RaftCalls.Soon());
         cluster.Machine("solo").OnApply = () => Thread.Sleep(1100);
-        ProposalResult slow = await node.ProposeAsync(new byte[321], RealCluster.Soon());
+        ProposalResult slow = await node.ProposeAsync(new byte[321], RaftCalls.Soon());
         cluster.Machine("solo").OnApply = null;
-        await node.ProposeAsync(new byte[10], RealCluster.Soon());
+        await node.ProposeAsync(new byte[10], RaftCalls.Soon());
         string line = log.Lines.Single(l => l.Contains("Applying took", StringComparison.Ordinal));
         Assert.That(line, Does.Contain($"entry {slow.Index}: a list item of 321 bytes").And.Contain("7 keys"));
     }

@@ -13,8 +13,8 @@ public sealed class MemberRpcTests
     [Category(Tier.Slow)]
     public async Task Every_member_answers_also_without_a_quorum_and_after_a_restart()
     {
-        await using RealCluster cluster = await StartAsync(("spare", MemberRole.Standby));
-        foreach (InitialMember member in cluster.List)
+        await using InProcessCluster<RaftNode> cluster = await StartAsync("spare/standby");
+        foreach (InitialMember member in cluster.Layout.Members)
         {
             RespondWithName(cluster, member.Name);
         }
@@ -41,7 +41,7 @@ public sealed class MemberRpcTests
     [Category(Tier.Slow)]
     public async Task A_bad_handler_harms_neither_its_member_nor_the_next_request()
     {
-        await using RealCluster cluster = await StartAsync();
+        await using InProcessCluster<RaftNode> cluster = await StartAsync();
         MemberRpc west = cluster["west"].Rpc;
         TaskCompletionSource<byte[]> late = new();
         west.Handle("throws", (_, _) => throw new IOException("no disk"));
@@ -64,7 +64,7 @@ public sealed class MemberRpcTests
         );
         late.SetResult("stale"u8.ToArray());
         Assert.That(Text(await CallAsync("name", [])), Is.EqualTo("west"));
-        await cluster["west"].ProposeAsync("still here"u8.ToArray(), RealCluster.Soon());
+        await cluster["west"].ProposeAsync("still here"u8.ToArray(), RaftCalls.Soon());
 
         Task<MemberResponse> CallAsync(string topic, byte[] request, TimeSpan? limit = null) =>
             cluster["east"].Rpc.CallAsync(cluster["west"].Status.MemberId, topic, request, limit ?? Long);
@@ -74,7 +74,7 @@ public sealed class MemberRpcTests
     [Category(Tier.Slow)]
     public async Task Questions_beyond_the_bound_are_refused_and_a_close_answers_those_that_wait()
     {
-        await using RealCluster cluster = await StartAsync();
+        await using InProcessCluster<RaftNode> cluster = await StartAsync();
         cluster["west"].Rpc.Handle("hangs", (_, _) => new(new TaskCompletionSource<byte[]>().Task));
         MemberRpc east = cluster["east"].Rpc;
         Task<MemberResponse>[] asked =
@@ -104,29 +104,24 @@ public sealed class MemberRpcTests
         Assert.That((await handlers.ReplyAsync(new("works", default, Long), default)).Bytes.Length, Is.EqualTo(1));
     }
 
-    private static async Task<RealCluster> StartAsync(params (string, MemberRole)[] more)
+    private static async Task<InProcessCluster<RaftNode>> StartAsync(params string[] more)
     {
-        RealCluster cluster = new([
-            ("east", MemberRole.Voter),
-            ("west", MemberRole.Voter),
-            ("south", MemberRole.Voter),
-            .. more,
-        ]);
-        await cluster.StartAllAsync([.. cluster.List.Select(member => member.Name)]);
+        InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster(["east", "west", "south", .. more]);
+        await cluster.StartAllAsync([.. cluster.Layout.Members.Select(member => member.Name)]);
         await ConnectedAsync(cluster);
         return cluster;
     }
 
-    private static async Task ConnectedAsync(RealCluster cluster)
+    private static async Task ConnectedAsync(InProcessCluster<RaftNode> cluster)
     {
-        CancellationToken soon = RealCluster.Soon();
-        while (cluster.Nodes.Any(node => node.Status.Peers.Any(peer => !peer.Connected)))
+        CancellationToken soon = RaftCalls.Soon();
+        while (cluster.Running.Any(node => node.Status.Peers.Any(peer => !peer.Connected)))
         {
             await Task.Delay(10, soon);
         }
     }
 
-    private static void RespondWithName(RealCluster cluster, string name) =>
+    private static void RespondWithName(InProcessCluster<RaftNode> cluster, string name) =>
         cluster[name].Rpc.Handle("name", (request, _) => new([.. Encoding.UTF8.GetBytes(name), .. request.Span]));
 
     private static string Text(MemberResponse response) =>

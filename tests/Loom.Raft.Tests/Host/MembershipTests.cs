@@ -13,8 +13,8 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task One_member_becomes_three_then_five_then_three_while_writes_go_on()
     {
-        await using RealCluster cluster = Five();
-        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.List[0]]);
+        await using InProcessCluster<RaftNode> cluster = Five();
+        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.Layout.Members[0]]);
         await using Writer writer = new(cluster["a"]);
 
         await GrowAsync(cluster, "b", "c");
@@ -26,7 +26,7 @@ public sealed class MembershipTests
                 {
                     AcceptRisk = "three are enough",
                 },
-                RealCluster.Soon()
+                RaftCalls.Soon()
             );
         Assert.That(Roles(cluster["a"]), Is.EqualTo("a:Voter b:Voter c:Voter"));
         await writer.StopAsync();
@@ -38,11 +38,11 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task Any_member_takes_the_call()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string follower = "abc".Select(c => c.ToString()).First(name => name != leader);
         Configuration after = await cluster[follower]
-            .ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Standby)]), RealCluster.Soon());
+            .ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Standby)]), RaftCalls.Soon());
         Assert.That(after.Members.Select(m => m.Name), Is.EquivalentTo(new[] { "a", "b", "c", "d" }));
         Assert.That(cluster[follower].Configuration.Find(IdOf(cluster, "d")), Is.Not.Null, "it sees its own change");
     }
@@ -52,12 +52,12 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_member_that_was_added_without_a_name_brings_its_own()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         MemberId id = new(++lastId);
         await cluster["a"]
             .ChangeMembersAsync(
-                new([MemberStep.Add(id, "", "", MemberRole.Joining, cluster.List[3].PeerUrls)]),
-                RealCluster.Soon()
+                new([MemberStep.Add(id, "", "", MemberRole.Joining, cluster.Layout.Members[3].PeerUrls)]),
+                RaftCalls.Soon()
             );
         await JoinAsync(cluster, "d");
         Member joined = cluster["d"].Configuration.Find(id)!;
@@ -69,35 +69,43 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_new_member_joins_from_another_address_than_it_was_added_with()
     {
-        await using RealCluster cluster = await OfThreeAsync();
-        string typed = cluster.List[4].PeerUrls[0];
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
+        string typed = cluster.Layout.Members[4].PeerUrls[0];
         await cluster["a"]
             .ChangeMembersAsync(
                 new([MemberStep.Add(new MemberId(++lastId), "d", "dc-d", MemberRole.Joining, [typed])]),
-                RealCluster.Soon()
+                RaftCalls.Soon()
             );
         _ = await cluster.StartAsync("d", o =>
         {
             o.JoinOnly = true;
-            o.InitialCluster = [.. cluster.List.Take(4)];
+            o.InitialCluster = [.. cluster.Layout.Members.Take(4)];
         });
         await cluster["a"]
-            .WaitAsync(_ => Roles(cluster["a"]).EndsWith("d:Voter", StringComparison.Ordinal), RealCluster.Soon());
-        await cluster["a"].WaitAsync(_ => UrlOf(cluster["a"], "d") == cluster.List[3].PeerUrls[0], RealCluster.Soon());
+            .WaitAsync(_ => Roles(cluster["a"]).EndsWith("d:Voter", StringComparison.Ordinal), RaftCalls.Soon());
+        await cluster["a"]
+            .WaitAsync(_ => UrlOf(cluster["a"], "d") == cluster.Layout.Members[3].PeerUrls[0], RaftCalls.Soon());
     }
 
     [Test]
     [Category(Tier.Slow)]
     public async Task A_new_member_may_list_the_members_with_the_roles_that_they_have()
     {
-        await using RealCluster cluster = await OfThreeAsync();
-        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Learner)]), RealCluster.Soon());
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
+        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Learner)]), RaftCalls.Soon());
         RaftNode joined = await cluster.StartAsync("d", o =>
         {
             o.JoinOnly = true;
-            o.InitialCluster = [.. cluster.List.Take(3), cluster.List[3] with { Role = MemberRole.Learner }];
+            o.InitialCluster =
+            [
+                .. cluster.Layout.Members.Take(3),
+                cluster.Layout.Members[3] with
+                {
+                    Role = MemberRole.Learner,
+                },
+            ];
         });
-        await joined.WaitAsync(status => status.AppliedIndex > 0, RealCluster.Soon());
+        await joined.WaitAsync(status => status.AppliedIndex > 0, RaftCalls.Soon());
         Assert.That(Roles(cluster["a"]), Is.EqualTo("a:Voter b:Voter c:Voter d:Learner"));
     }
 
@@ -107,13 +115,19 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_new_member_at_another_address_lists_one_member(string listed)
     {
-        await using RealCluster cluster = Five();
-        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.List[0]]);
+        await using InProcessCluster<RaftNode> cluster = Five();
+        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.Layout.Members[0]]);
         await GrowAsync(cluster, "b", "c");
         MemberStep first =
             listed == "a" ? MemberStep.Demote(IdOf(cluster, "a")) : MemberStep.Remove(IdOf(cluster, "a"));
-        MemberStep added = MemberStep.Add(new MemberId(0xd), "d", "dc-d", MemberRole.Joining, cluster.List[4].PeerUrls);
-        await cluster["b"].ChangeMembersAsync(new([first, added]) { AcceptRisk = "a test" }, RealCluster.Soon());
+        MemberStep added = MemberStep.Add(
+            new MemberId(0xd),
+            "d",
+            "dc-d",
+            MemberRole.Joining,
+            cluster.Layout.Members[4].PeerUrls
+        );
+        await cluster["b"].ChangeMembersAsync(new([first, added]) { AcceptRisk = "a test" }, RaftCalls.Soon());
         if (listed != "a")
         {
             await cluster.StopAsync("a");
@@ -122,10 +136,10 @@ public sealed class MembershipTests
         _ = await cluster.StartAsync("d", o =>
         {
             o.JoinOnly = true;
-            o.InitialCluster = [cluster.List.Single(m => m.Name == listed), cluster.List[3]];
+            o.InitialCluster = [cluster.Layout.Members.Single(m => m.Name == listed), cluster.Layout.Members[3]];
         });
         await cluster["b"]
-            .WaitAsync(_ => Roles(cluster["b"]).EndsWith("d:Voter", StringComparison.Ordinal), RealCluster.Soon());
+            .WaitAsync(_ => Roles(cluster["b"]).EndsWith("d:Voter", StringComparison.Ordinal), RaftCalls.Soon());
     }
 
     /// <summary>The list that it was started with has no datacenter, or another one. It started, so it starts again.</summary>
@@ -133,16 +147,16 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_new_member_is_in_the_datacenter_that_it_was_added_to()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         MemberStep added = MemberStep.Add(
             new MemberId(++lastId),
             "d",
             "dc-a",
             MemberRole.Joining,
-            cluster.List[3].PeerUrls
+            cluster.Layout.Members[3].PeerUrls
         );
-        await cluster["a"].ChangeMembersAsync(new([added]) { AcceptRisk = "a test" }, RealCluster.Soon());
-        cluster.Change = o => o.Datacenter = "dc-d";
+        await cluster["a"].ChangeMembersAsync(new([added]) { AcceptRisk = "a test" }, RaftCalls.Soon());
+        cluster.Settings().Change = o => o.Datacenter = "dc-d";
         await JoinAsync(cluster, "d");
         await cluster.StopAsync("d");
         RaftNode again = await cluster.StartAsync("d");
@@ -154,16 +168,16 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task Of_two_directories_that_come_for_one_place_one_gets_it()
     {
-        await using RealCluster cluster = await OfThreeAsync();
-        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Joining)]), RealCluster.Soon());
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
+        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Joining)]), RaftCalls.Soon());
         RaftNodeOptions options = cluster.Options("d");
         options.JoinOnly = true;
         options.InitialCluster =
         [
-            .. cluster.List.Take(3),
-            cluster.List[3] with
+            .. cluster.Layout.Members.Take(3),
+            cluster.Layout.Members[3] with
             {
-                PeerUrls = cluster.List[4].PeerUrls,
+                PeerUrls = cluster.Layout.Members[4].PeerUrls,
             },
         ];
         options.DataDirectory = cluster.DirectoryOf("second");
@@ -171,11 +185,11 @@ public sealed class MembershipTests
         RaftNode first = await cluster.StartAsync("d", o =>
         {
             o.JoinOnly = true;
-            o.InitialCluster = [cluster.List[0], cluster.List[3]];
+            o.InitialCluster = [cluster.Layout.Members[0], cluster.Layout.Members[3]];
         });
         await using RaftNode second = await opening;
         await cluster["a"]
-            .WaitAsync(_ => Roles(cluster["a"]).EndsWith("d:Voter", StringComparison.Ordinal), RealCluster.Soon());
+            .WaitAsync(_ => Roles(cluster["a"]).EndsWith("d:Voter", StringComparison.Ordinal), RaftCalls.Soon());
         Assert.That(Roles(cluster["a"]), Is.EqualTo("a:Voter b:Voter c:Voter d:Voter"));
         await Wait.UntilAsync(
             () => Task.FromResult(IsOut(first) || IsOut(second)),
@@ -196,17 +210,17 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_member_that_was_removed_while_it_was_down_is_not_advised_to_recover()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);
         MembershipChange change = Shrink(cluster, gone);
         await cluster.StopAsync(gone);
-        await cluster[leader].ChangeMembersAsync(change, RealCluster.Soon());
+        await cluster[leader].ChangeMembersAsync(change, RaftCalls.Soon());
 
         // The first start hears of the removal from the others. The second finds it in its directory.
         for (int start = 0; start < 2; start++)
         {
-            RaftException refused = await RealCluster.Thrown(() =>
+            RaftException refused = await RaftCalls.Thrown(() =>
                 cluster.StartAsync(gone, seekLimit: TimeSpan.FromSeconds(3))
             );
             Assert.That(refused.Message, Does.Contain("it was removed").And.Not.Contain("loom recover"));
@@ -217,26 +231,26 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_member_that_was_removed_stops_and_says_why()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);
-        await cluster[leader].ChangeMembersAsync(Shrink(cluster, gone), RealCluster.Soon());
-        await cluster[gone].WaitAsync(s => s.Role == ReplicaRole.Failed, RealCluster.Soon());
+        await cluster[leader].ChangeMembersAsync(Shrink(cluster, gone), RaftCalls.Soon());
+        await cluster[gone].WaitAsync(s => s.Role == ReplicaRole.Failed, RaftCalls.Soon());
         Assert.That(cluster[gone].Status.Failure, Does.Contain($"{gone}").And.Contain("not a member of this cluster"));
-        RaftException late = await RealCluster.Thrown(async () =>
-            await cluster[gone].ProposeAsync("x"u8.ToArray(), RealCluster.Soon())
+        RaftException late = await RaftCalls.Thrown(async () =>
+            await cluster[gone].ProposeAsync("x"u8.ToArray(), RaftCalls.Soon())
         );
         Assert.That((late.Code, late.Outcome), Is.EqualTo((RaftErrorCode.Stopped, WriteOutcome.NotApplied)));
-        _ = await cluster[leader].ProposeAsync("x"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster[leader].ProposeAsync("x"u8.ToArray(), RaftCalls.Soon());
     }
 
     [Test]
     public async Task A_member_that_removes_itself_hears_that_it_is_done()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);
-        await cluster[gone].ChangeMembersAsync(Shrink(cluster, gone), RealCluster.Soon());
+        await cluster[gone].ChangeMembersAsync(Shrink(cluster, gone), RaftCalls.Soon());
         Assert.That(cluster[leader].Configuration.Members, Has.Count.EqualTo(2));
     }
 
@@ -248,12 +262,12 @@ public sealed class MembershipTests
         MemberRole role
     )
     {
-        await using RealCluster cluster = await OfThreeAsync();
-        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", added)]), RealCluster.Soon());
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
+        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", added)]), RaftCalls.Soon());
         await JoinAsync(cluster, "d", role);
         string[] gone = ["d", await cluster.LeaderAsync()];
         MembershipChange change = new([.. gone.Distinct().Select(name => MemberStep.Remove(IdOf(cluster, name)))]);
-        await cluster["d"].ChangeMembersAsync(change with { AcceptRisk = "a test" }, RealCluster.Soon());
+        await cluster["d"].ChangeMembersAsync(change with { AcceptRisk = "a test" }, RaftCalls.Soon());
     }
 
     /// <summary>The leader has heard it a moment ago, but without it and the removed one no majority is left.</summary>
@@ -261,35 +275,35 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task A_voter_is_not_removed_right_after_another_one_has_died()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string[] others = [.. "abc".Select(c => c.ToString()).Where(name => name != leader)];
         MemberId removed = cluster[leader].Configuration.Members.Single(m => m.Name == others[0]).Id;
 
         // A change before it: then this leader has known its members for an election timeout.
-        await cluster[leader].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Standby)]), RealCluster.Soon());
+        await cluster[leader].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Standby)]), RaftCalls.Soon());
         await cluster.StopAsync(others[1]);
         MembershipRefusedException refused = (MembershipRefusedException)
-            await RealCluster.Thrown(async () =>
+            await RaftCalls.Thrown(async () =>
                 await cluster[leader]
-                    .ChangeMembersAsync(new([MemberStep.Remove(removed)]) { AcceptRisk = "a test" }, RealCluster.Soon())
+                    .ChangeMembersAsync(new([MemberStep.Remove(removed)]) { AcceptRisk = "a test" }, RaftCalls.Soon())
             );
         Assert.That(
             refused.Refusal,
             Is.EqualTo(MembershipRefusal.NoQuorumLeft).Or.EqualTo(MembershipRefusal.LessTolerance)
         );
-        _ = await cluster[leader].ProposeAsync("x"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster[leader].ProposeAsync("x"u8.ToArray(), RaftCalls.Soon());
     }
 
     [Test]
     [Category(Tier.Slow)]
     public async Task A_leader_that_removes_itself_hands_over_first()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string other = "abc".Select(c => c.ToString()).First(name => name != leader);
         await using Writer writer = new(cluster[other]);
-        await cluster[other].ChangeMembersAsync(Shrink(cluster, leader), RealCluster.Soon());
+        await cluster[other].ChangeMembersAsync(Shrink(cluster, leader), RaftCalls.Soon());
         await writer.StopAsync();
         Assert.That(writer.Errors, Is.Empty);
         Assert.That(cluster[other].Configuration.Members.Select(m => m.Name), Has.None.EqualTo(leader));
@@ -300,9 +314,9 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task The_only_voter_is_replaced_by_another_member_while_writes_go_on()
     {
-        await using RealCluster cluster = Five();
-        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.List[0]]);
-        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "b", MemberRole.Learner)]), RealCluster.Soon());
+        await using InProcessCluster<RaftNode> cluster = Five();
+        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.Layout.Members[0]]);
+        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "b", MemberRole.Learner)]), RaftCalls.Soon());
         await JoinAsync(cluster, "b", MemberRole.Learner);
         await using Writer writer = new(cluster["b"]);
         MembershipChange swap = new([MemberStep.Promote(IdOf(cluster, "b")), MemberStep.Remove(IdOf(cluster, "a"))]);
@@ -310,7 +324,7 @@ public sealed class MembershipTests
         {
             try
             {
-                await cluster["a"].ChangeMembersAsync(swap, RealCluster.Soon());
+                await cluster["a"].ChangeMembersAsync(swap, RaftCalls.Soon());
                 return true;
             }
             catch (MembershipRefusedException refused) when (refused.Refusal == MembershipRefusal.NotInStep)
@@ -319,9 +333,9 @@ public sealed class MembershipTests
                 return false;
             }
         });
-        await cluster["a"].WaitAsync(s => s.Role == ReplicaRole.Failed, RealCluster.Soon());
+        await cluster["a"].WaitAsync(s => s.Role == ReplicaRole.Failed, RaftCalls.Soon());
         int before = writer.Written;
-        await cluster["b"].WaitAsync(_ => writer.Written > before, RealCluster.Soon());
+        await cluster["b"].WaitAsync(_ => writer.Written > before, RaftCalls.Soon());
         await writer.StopAsync();
         Assert.That(writer.Errors, Is.Empty);
         Assert.That(Roles(cluster["b"]), Is.EqualTo("b:Voter"));
@@ -331,73 +345,76 @@ public sealed class MembershipTests
     [Category(Tier.Slow)]
     public async Task What_cannot_be_done_is_refused_with_its_reason()
     {
-        await using RealCluster cluster = await OfThreeAsync();
+        await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();
         MembershipRefusedException refused = (MembershipRefusedException)
-            await RealCluster.Thrown(async () =>
-                await cluster["b"].ChangeMembersAsync(new([MemberStep.Remove(new MemberId(0x99))]), RealCluster.Soon())
+            await RaftCalls.Thrown(async () =>
+                await cluster["b"].ChangeMembersAsync(new([MemberStep.Remove(new MemberId(0x99))]), RaftCalls.Soon())
             );
         Assert.That(refused.Refusal, Is.EqualTo(MembershipRefusal.NotFound));
         refused = (MembershipRefusedException)
-            await RealCluster.Thrown(async () =>
+            await RaftCalls.Thrown(async () =>
                 await cluster["b"]
                     .ChangeMembersAsync(
                         new([.. "abc".Select(name => MemberStep.Remove(IdOf(cluster, name.ToString())))]),
-                        RealCluster.Soon()
+                        RaftCalls.Soon()
                     )
             );
         Assert.That(refused.Refusal, Is.EqualTo(MembershipRefusal.NoQuorumLeft));
         refused = (MembershipRefusedException)
-            await RealCluster.Thrown(async () =>
-                await cluster["b"]
-                    .ChangeMembersAsync(Shrink(cluster, "c") with { AcceptRisk = null }, RealCluster.Soon())
+            await RaftCalls.Thrown(async () =>
+                await cluster["b"].ChangeMembersAsync(Shrink(cluster, "c") with { AcceptRisk = null }, RaftCalls.Soon())
             );
         Assert.That(refused.Refusal, Is.EqualTo(MembershipRefusal.LessTolerance));
     }
 
     /// <summary>Two of three members are left, so that none may be lost.</summary>
-    private static MembershipChange Shrink(RealCluster cluster, string gone) =>
+    private static MembershipChange Shrink(InProcessCluster<RaftNode> cluster, string gone) =>
         new([MemberStep.Remove(IdOf(cluster, gone))]) { AcceptRisk = "only a test" };
 
-    private static RealCluster Five() => new([.. "abcde".Select(c => (c.ToString(), MemberRole.Voter))]);
+    private static InProcessCluster<RaftNode> Five() => RaftNodeKind.NewCluster([.. "abcde".Select(c => c.ToString())]);
 
-    private static async Task<RealCluster> OfThreeAsync()
+    private static async Task<InProcessCluster<RaftNode>> OfThreeAsync()
     {
-        RealCluster cluster = Five();
-        cluster.Change = o => o.InitialCluster = [.. cluster.List.Take(3)];
+        InProcessCluster<RaftNode> cluster = Five();
+        cluster.Settings().Change = o => o.InitialCluster = [.. cluster.Layout.Members.Take(3)];
         await cluster.StartAllAsync("a", "b", "c");
 
         // A change is refused that leaves too few of those that the leader hears.
         await cluster[await cluster.LeaderAsync()]
-            .WaitAsync(status => status.MissingVoters.Count == 0, RealCluster.Soon());
+            .WaitAsync(status => status.MissingVoters.Count == 0, RaftCalls.Soon());
         return cluster;
     }
 
-    private static MemberStep Add(RealCluster cluster, string name, MemberRole role) =>
+    private static MemberStep Add(InProcessCluster<RaftNode> cluster, string name, MemberRole role) =>
         MemberStep.Add(
             new MemberId(++lastId),
             name,
             "dc-" + name,
             role,
-            cluster.List.Single(m => m.Name == name).PeerUrls
+            cluster.Layout.Members.Single(m => m.Name == name).PeerUrls
         );
 
-    private static async Task GrowAsync(RealCluster cluster, params string[] names)
+    private static async Task GrowAsync(InProcessCluster<RaftNode> cluster, params string[] names)
     {
         await cluster["a"]
             .ChangeMembersAsync(
                 new([.. names.Select(name => Add(cluster, name, MemberRole.Joining))]),
-                RealCluster.Soon()
+                RaftCalls.Soon()
             );
         await Task.WhenAll(names.Select(name => JoinAsync(cluster, name)));
     }
 
     /// <summary>Starts a new member, which knows one address of the cluster, and waits until it has its role.</summary>
-    private static async Task JoinAsync(RealCluster cluster, string name, MemberRole role = MemberRole.Voter)
+    private static async Task JoinAsync(
+        InProcessCluster<RaftNode> cluster,
+        string name,
+        MemberRole role = MemberRole.Voter
+    )
     {
         RaftNode node = await cluster.StartAsync(name, o =>
         {
             o.JoinOnly = true;
-            o.InitialCluster = [cluster.List[0], cluster.List.Single(m => m.Name == name)];
+            o.InitialCluster = [cluster.Layout.Members[0], cluster.Layout.Members.Single(m => m.Name == name)];
         });
         // The leader takes it in, and the new member sees that in its own log.
         foreach (RaftNode one in new[] { cluster["a"], node })
@@ -407,12 +424,12 @@ public sealed class MembershipTests
                     status is { ClusterId: not 0, AppliedIndex: > 0 }
                     && one.Configuration is { IsJoint: false } now
                     && now.Members.Any(m => m.Name == name && m.Role == role && m.Incarnation != 0),
-                RealCluster.Soon()
+                RaftCalls.Soon()
             );
         }
     }
 
-    private static MemberId IdOf(RealCluster cluster, string name) =>
+    private static MemberId IdOf(InProcessCluster<RaftNode> cluster, string name) =>
         cluster["a"].Configuration.Members.Single(m => m.Name == name).Id;
 
     private static string UrlOf(RaftNode node, string name) =>

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -8,11 +9,11 @@ public sealed class OneMemberTests
     [Test]
     public async Task One_member_forms_alone_applies_and_remembers()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo");
         for (int i = 1; i <= 20; i++)
         {
-            ProposalResult result = await node.ProposeAsync(Encoding.UTF8.GetBytes($"p{i}"), RealCluster.Soon());
+            ProposalResult result = await node.ProposeAsync(Encoding.UTF8.GetBytes($"p{i}"), RaftCalls.Soon());
             Assert.That(result.Result, Is.EqualTo(i), "the machine's own answer");
             Assert.That(
                 node.Status.AppliedIndex,
@@ -20,7 +21,7 @@ public sealed class OneMemberTests
                 "a caller finds its own write in the status"
             );
         }
-        Assert.That(await node.ReadBarrierAsync(RealCluster.Soon()), Is.GreaterThanOrEqualTo(20));
+        Assert.That(await node.ReadBarrierAsync(RaftCalls.Soon()), Is.GreaterThanOrEqualTo(20));
         Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Leader));
         UInt128 hash = node.Status.ApplyHash;
         ListMachine first = cluster.Machine("solo");
@@ -28,7 +29,7 @@ public sealed class OneMemberTests
         Assert.That(first.Closed);
 
         RaftNode again = await cluster.StartAsync("solo");
-        _ = await again.ReadBarrierAsync(RealCluster.Soon());
+        _ = await again.ReadBarrierAsync(RaftCalls.Soon());
         Assert.That(
             cluster.Machine("solo").Payloads.Select(Encoding.UTF8.GetString),
             Is.EqualTo(Enumerable.Range(1, 20).Select(i => $"p{i}"))
@@ -40,9 +41,9 @@ public sealed class OneMemberTests
     [Test]
     public async Task Many_callers_share_flushes()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo");
-        await node.WaitForLeaderAsync(RealCluster.Soon());
+        await node.WaitForLeaderAsync(RaftCalls.Soon());
         ProposalResult[] results = await Task.WhenAll(
             Enumerable.Range(0, 2000).Select(i => node.ProposeAsync(BitConverter.GetBytes(i)).AsTask())
         );
@@ -53,12 +54,12 @@ public sealed class OneMemberTests
     [Test]
     public async Task No_empty_cluster_begins_in_the_directory_of_etcd()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         DirectoryInfo snap = Directory.CreateDirectory(Path.Combine(cluster.DirectoryOf("solo"), "member", "snap"));
         await File.WriteAllTextAsync(Path.Combine(snap.FullName, "db"), "keys");
         for (int attempt = 0; attempt < 2; attempt++)
         {
-            RaftException refused = await RealCluster.Thrown(() => cluster.StartAsync("solo"));
+            RaftException refused = await RaftCalls.Thrown(() => cluster.StartAsync("solo"));
             Assert.That(refused.Message, Does.Contain("holds the data of etcd"));
         }
     }
@@ -66,7 +67,7 @@ public sealed class OneMemberTests
     [Test]
     public async Task A_directory_is_used_by_one_process_at_a_time()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         await cluster.StartAsync("solo");
         Assert.That(
             async () => await RaftNode.OpenAsync(cluster.Options("solo"), new ListMachine()),
@@ -81,7 +82,7 @@ public sealed class OneMemberTests
     [Test]
     public async Task A_foreign_directory_or_token_is_refused_with_the_fix()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         await cluster.StartAsync("solo");
         await cluster.StopAsync("solo");
         RaftNodeOptions wrongName = cluster.Options("solo");
@@ -108,41 +109,41 @@ public sealed class OneMemberTests
     [Test]
     public async Task A_machine_that_throws_fails_the_replica_visibly()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo");
-        _ = await node.ProposeAsync("a"u8.ToArray(), RealCluster.Soon());
+        _ = await node.ProposeAsync("a"u8.ToArray(), RaftCalls.Soon());
         cluster.Machine("solo").OnApply = () => throw new InvalidOperationException("broken by the test");
-        RaftException error = await RealCluster.Thrown(async () =>
-            await node.ProposeAsync("b"u8.ToArray(), RealCluster.Soon())
+        RaftException error = await RaftCalls.Thrown(async () =>
+            await node.ProposeAsync("b"u8.ToArray(), RaftCalls.Soon())
         );
         Assert.That(error.Code, Is.EqualTo(RaftErrorCode.Failed));
         Assert.That(error.Outcome, Is.EqualTo(WriteOutcome.Unknown), "it is in the log");
         Assert.That(node.Status.Failure, Does.Contain("broken by the test"));
         Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Failed));
-        Assert.That(async () => await node.ReadBarrierAsync(RealCluster.Soon()), Throws.InstanceOf<RaftException>());
+        Assert.That(async () => await node.ReadBarrierAsync(RaftCalls.Soon()), Throws.InstanceOf<RaftException>());
     }
 
     [Test]
     public async Task Cancelling_stops_the_waiting_not_the_write()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo");
-        _ = await node.ProposeAsync("a"u8.ToArray(), RealCluster.Soon());
+        _ = await node.ProposeAsync("a"u8.ToArray(), RaftCalls.Soon());
         using ManualResetEventSlim go = new();
         cluster.Machine("solo").OnApply = go.Wait;
         using CancellationTokenSource cancel = new();
         Task<ProposalResult> waiting = node.ProposeAsync("b"u8.ToArray(), cancel.Token).AsTask();
         await Task.Delay(50);
         await cancel.CancelAsync();
-        RaftException error = await RealCluster.Thrown(async () => await waiting);
+        RaftException error = await RaftCalls.Thrown(async () => await waiting);
         Assert.That((error.Code, error.Outcome), Is.EqualTo((RaftErrorCode.DeadlineExceeded, WriteOutcome.Unknown)));
         go.Set();
-        _ = await node.ReadBarrierAsync(RealCluster.Soon());
+        _ = await node.ReadBarrierAsync(RaftCalls.Soon());
         Assert.That(cluster.Machine("solo").Payloads.Select(Encoding.UTF8.GetString), Is.EqualTo(new[] { "a", "b" }));
         using CancellationTokenSource before = new();
         await before.CancelAsync();
         Assert.That(
-            (await RealCluster.Thrown(async () => await node.ProposeAsync("c"u8.ToArray(), before.Token))).Outcome,
+            (await RaftCalls.Thrown(async () => await node.ProposeAsync("c"u8.ToArray(), before.Token))).Outcome,
             Is.EqualTo(WriteOutcome.NotApplied)
         );
     }
@@ -150,10 +151,10 @@ public sealed class OneMemberTests
     [Test]
     public async Task A_payload_above_the_limit_is_refused()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo", o => o.MaxProposalBytes = 4096);
-        RaftException error = await RealCluster.Thrown(async () =>
-            await node.ProposeAsync(new byte[4097], RealCluster.Soon())
+        RaftException error = await RaftCalls.Thrown(async () =>
+            await node.ProposeAsync(new byte[4097], RaftCalls.Soon())
         );
         Assert.That((error.Code, error.Outcome), Is.EqualTo((RaftErrorCode.TooLarge, WriteOutcome.NotApplied)));
     }
@@ -161,12 +162,12 @@ public sealed class OneMemberTests
     [Test]
     public async Task After_dispose_callers_are_told()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
         RaftNode node = await cluster.StartAsync("solo");
-        await node.WaitForLeaderAsync(RealCluster.Soon());
+        await node.WaitForLeaderAsync(RaftCalls.Soon());
         await cluster.StopAsync("solo");
         Assert.That(
-            (await RealCluster.Thrown(async () => await node.ProposeAsync(new byte[1]))).Code,
+            (await RaftCalls.Thrown(async () => await node.ProposeAsync(new byte[1]))).Code,
             Is.EqualTo(RaftErrorCode.Stopped)
         );
         Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Stopped));

@@ -18,12 +18,12 @@ public sealed class ReadLeaseClockTests
     [Category(Tier.Slow)]
     public async Task A_reader_gets_no_lease_that_has_ended_although_the_loop_has_not_withdrawn_it()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
-        cluster.Now = static () => readerTime ?? MonotonicClock.Nanoseconds;
-        cluster.Change = static options => options.FirstSettings = [$"{ClusterSettings.ReadLeases}=2s"];
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
+        cluster.Settings().Now = static () => readerTime ?? MonotonicClock.Nanoseconds;
+        cluster.Settings().Change = static options => options.FirstSettings = [$"{ClusterSettings.ReadLeases}=2s"];
         await cluster.StartAllAsync();
 
-        foreach (IRaftNode node in cluster.Nodes)
+        foreach (IRaftNode node in cluster.Running)
         {
             await Wait.UntilAsync(
                 () =>

@@ -17,27 +17,27 @@ public sealed class RejoinTests
     [Test]
     public async Task An_emptied_voter_comes_back_under_a_new_id()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         await ComeBackAsync(cluster, victim, directory => Directory.Delete(directory, recursive: true));
         Assert.That(cluster.Machine(victim).Payloads, Has.Count.GreaterThanOrEqualTo(50));
 
         // It counts: with another one gone, the two that are left decide.
         string leader = await cluster.LeaderAsync();
-        string other = cluster.List.First(m => m.Name != victim && m.Name != leader).Name;
+        string other = cluster.Layout.Members.First(m => m.Name != victim && m.Name != leader).Name;
         await cluster.StopAsync(other);
-        _ = await cluster[victim].ProposeAsync("counted"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster[victim].ProposeAsync("counted"u8.ToArray(), RaftCalls.Soon());
         await cluster.StopAsync(victim);
         await cluster.StartAsync(other);
         await cluster.StartAsync(victim);
-        _ = await cluster[victim].ReadBarrierAsync(RealCluster.Soon());
+        _ = await cluster[victim].ReadBarrierAsync(RaftCalls.Soon());
         await cluster.AssertEqualAsync();
     }
 
     [Test]
     public async Task An_emptied_leader_comes_back_under_a_new_id()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await cluster.LeaderAsync();
         MemberId old = cluster[victim].Status.MemberId;
         await cluster.StopAsync(victim);
@@ -49,31 +49,26 @@ public sealed class RejoinTests
     [Test]
     public async Task Members_that_may_only_join_form_no_cluster()
     {
-        await using RealCluster cluster = RealCluster.OfThree();
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
         foreach (string name in new[] { "east", "west", "south" })
         {
             await cluster.StartAsync(name, o => o.JoinOnly = true);
         }
         await Task.Delay(1500);
-        Assert.That(cluster.Nodes.Select(n => n.Status.ClusterId), Is.All.Zero);
+        Assert.That(cluster.Running.Select(n => n.Status.ClusterId), Is.All.Zero);
         Assert.That(cluster["east"].Status.Problem, Does.Contain("no member of the cluster is heard"));
     }
 
     [Test]
     public async Task An_emptied_standby_comes_back_as_a_standby()
     {
-        await using RealCluster cluster = await Written(
-            new RealCluster(
-                ("east", MemberRole.Voter),
-                ("west", MemberRole.Voter),
-                ("south", MemberRole.Voter),
-                ("spare", MemberRole.Standby)
-            )
+        await using InProcessCluster<RaftNode> cluster = await Written(
+            RaftNodeKind.NewCluster("east", "west", "south", "spare/standby")
         );
         MemberId old = cluster["spare"].Status.MemberId;
         // Until the leader has written its incarnation down, an empty directory is as good as the first one: a standby
         // promises nothing.
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         while (cluster["east"].Configuration.Find(old)!.Incarnation == 0)
         {
             await Task.Delay(20, limit);
@@ -87,7 +82,7 @@ public sealed class RejoinTests
     [Test]
     public async Task One_member_after_the_other_may_be_emptied_all_of_them_and_again()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         foreach (string victim in new[] { "east", "west", "south", "east" })
         {
             await ComeBackAsync(cluster, victim, directory => Directory.Delete(directory, recursive: true));
@@ -97,7 +92,7 @@ public sealed class RejoinTests
             await cluster.StopAsync(name);
         }
         await cluster.StartAllAsync();
-        _ = await cluster["south"].ReadBarrierAsync(RealCluster.Soon());
+        _ = await cluster["south"].ReadBarrierAsync(RaftCalls.Soon());
         await cluster.AssertEqualAsync();
         Assert.That(cluster.Machine("east").Payloads, Has.Count.GreaterThanOrEqualTo(50));
     }
@@ -108,16 +103,16 @@ public sealed class RejoinTests
     [Test]
     public async Task An_emptied_member_does_not_stand_in_for_a_lost_majority()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         string leader = await cluster.LeaderAsync();
-        string other = cluster.List.First(m => m.Name != victim && m.Name != leader).Name;
-        string left = cluster.List.First(m => m.Name != victim && m.Name != other).Name;
+        string other = cluster.Layout.Members.First(m => m.Name != victim && m.Name != leader).Name;
+        string left = cluster.Layout.Members.First(m => m.Name != victim && m.Name != other).Name;
         await cluster.StopAsync(victim);
         await cluster.StopAsync(other);
         Directory.Delete(cluster.DirectoryOf(victim), recursive: true);
         RaftNode emptied = await cluster.StartAsync(victim);
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         while (emptied.Status.Problem?.Contains("emptied or replaced", StringComparison.Ordinal) != true)
         {
             await Task.Delay(20, limit);
@@ -125,7 +120,7 @@ public sealed class RejoinTests
         Assert.That(emptied.Status.Problem, Does.Contain($"silent: {other}"));
         await Task.Delay(1500);
         Assert.That((emptied.Status.Role, emptied.Status.ClusterId), Is.EqualTo((ReplicaRole.Forming, 0UL)));
-        RaftException refused = await RealCluster.Thrown(async () => await emptied.ProposeAsync("y"u8.ToArray()));
+        RaftException refused = await RaftCalls.Thrown(async () => await emptied.ProposeAsync("y"u8.ToArray()));
         Assert.That((refused.Code, refused.Outcome), Is.EqualTo((RaftErrorCode.NoQuorum, WriteOutcome.NotApplied)));
         using CancellationTokenSource timeout = new(1500);
         Assert.That(
@@ -139,14 +134,14 @@ public sealed class RejoinTests
     [Test]
     public async Task A_name_that_is_running_is_refused_to_another_directory()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string running = await FollowerAsync(cluster);
         int port = Loom.TestSupport.FreePorts.Take();
         RaftNodeOptions options = cluster.Options(running);
         options.DataDirectory = cluster.DirectoryOf("second");
         options.ListenPeerUrls = [$"http://127.0.0.1:{port}"];
         await using RaftNode second = await RaftNode.OpenAsync(options, new ListMachine());
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         while (
             second.Status.Problem?.Contains($"{running} is already running at http", StringComparison.Ordinal) != true
         )
@@ -156,14 +151,14 @@ public sealed class RejoinTests
         await Task.Delay(1500);
         Assert.That(second.Status.ClusterId, Is.Zero);
         Assert.That(cluster[await cluster.LeaderAsync()].Configuration.Members, Has.Count.EqualTo(3));
-        _ = await cluster[running].ProposeAsync("undisturbed"u8.ToArray(), RealCluster.Soon());
+        _ = await cluster[running].ProposeAsync("undisturbed"u8.ToArray(), RaftCalls.Soon());
     }
 
     [TestCase(false)]
     [TestCase(true, Category = Tier.Slow)]
     public async Task An_old_copy_of_a_directory_is_put_aside(bool ofLeader)
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = ofLeader ? await cluster.LeaderAsync() : await FollowerAsync(cluster);
         MemberId old = cluster[victim].Status.MemberId;
         string copy = cluster.DirectoryOf("copy");
@@ -183,7 +178,7 @@ public sealed class RejoinTests
     [TestCase("starts", Category = Tier.Slow)]
     public async Task A_damaged_directory_is_put_aside(string pattern)
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         await ComeBackAsync(cluster, victim, directory => Damage(directory, pattern));
         Assert.That(Directory.Exists(cluster.DirectoryOf(victim) + ".damaged-1"));
@@ -192,7 +187,7 @@ public sealed class RejoinTests
     [Test]
     public async Task Of_damaged_directories_the_newest_is_kept()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         for (int time = 1; time <= 2; time++)
         {
@@ -210,7 +205,7 @@ public sealed class RejoinTests
     [Test]
     public async Task A_directory_that_was_marked_is_put_aside()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         await ComeBackAsync(cluster, victim, directory =>
             ForgottenMark.Write(PosixFileSystem.Instance, directory, "told by another member")
@@ -224,14 +219,14 @@ public sealed class RejoinTests
     [Test]
     public async Task A_damaged_directory_is_refused_without_a_quorum_of_the_others()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         string leader = await cluster.LeaderAsync();
-        string other = cluster.List.First(m => m.Name != victim && m.Name != leader).Name;
+        string other = cluster.Layout.Members.First(m => m.Name != victim && m.Name != leader).Name;
         await cluster.StopAsync(victim);
         await cluster.StopAsync(other);
         Damage(cluster.DirectoryOf(victim), "cluster");
-        RaftException refused = await RealCluster.Thrown(() =>
+        RaftException refused = await RaftCalls.Thrown(() =>
             cluster.StartAsync(victim, seekLimit: TimeSpan.FromSeconds(1))
         );
         Assert.That(refused, Is.InstanceOf<CorruptionException>());
@@ -259,11 +254,11 @@ public sealed class RejoinTests
     [Test]
     public async Task An_old_copy_is_refused_however_often_it_is_started()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         string leader = await cluster.LeaderAsync();
-        string other = cluster.List.First(m => m.Name != victim && m.Name != leader).Name;
-        string left = cluster.List.First(m => m.Name != victim && m.Name != other).Name;
+        string other = cluster.Layout.Members.First(m => m.Name != victim && m.Name != leader).Name;
+        string left = cluster.Layout.Members.First(m => m.Name != victim && m.Name != other).Name;
         MemberId old = cluster[victim].Status.MemberId;
         string copy = cluster.DirectoryOf("copy");
         CopyDirectory(cluster.DirectoryOf(victim), copy);
@@ -284,7 +279,7 @@ public sealed class RejoinTests
         for (int start = 1; start <= 4; start++)
         {
             // It asks for an election timeout at most, and this test is not about a witness that is slow.
-            RaftException refused = await RealCluster.Thrown(() =>
+            RaftException refused = await RaftCalls.Thrown(() =>
                 cluster.StartAsync(
                     victim,
                     o => o.ElectionTimeout = TimeSpan.FromSeconds(10),
@@ -305,7 +300,7 @@ public sealed class RejoinTests
     [Test]
     public async Task An_old_copy_that_was_started_often_before_it_met_anybody_is_put_aside()
     {
-        await using RealCluster cluster = await Written(RealCluster.OfThree());
+        await using InProcessCluster<RaftNode> cluster = await Written(RaftNodeKind.NewThree());
         string victim = await FollowerAsync(cluster);
         MemberId old = cluster[victim].Status.MemberId;
         await cluster.StopAsync(victim);
@@ -314,7 +309,7 @@ public sealed class RejoinTests
         await cluster.StartAsync(victim);
         await WriteAsync(cluster, 50);
         await cluster.AssertEqualAsync();
-        foreach (string name in cluster.List.Select(m => m.Name))
+        foreach (string name in cluster.Layout.Members.Select(m => m.Name))
         {
             await cluster.StopAsync(name);
         }
@@ -327,7 +322,7 @@ public sealed class RejoinTests
         }
 
         // The others have been restarted since: of the victim's log they remember nothing, only its starts.
-        string[] others = [.. cluster.List.Select(m => m.Name).Where(name => name != victim)];
+        string[] others = [.. cluster.Layout.Members.Select(m => m.Name).Where(name => name != victim)];
         foreach (string other in others)
         {
             await cluster.StartAsync(other);
@@ -338,30 +333,30 @@ public sealed class RejoinTests
         Assert.That(Directory.Exists(cluster.DirectoryOf(victim) + ".damaged-1"));
     }
 
-    private static async Task<RealCluster> Written(RealCluster cluster)
+    private static async Task<InProcessCluster<RaftNode>> Written(InProcessCluster<RaftNode> cluster)
     {
         await cluster.StartAllAsync();
         await WriteAsync(cluster, 50);
         return cluster;
     }
 
-    private static async Task WriteAsync(RealCluster cluster, int count)
+    private static async Task WriteAsync(InProcessCluster<RaftNode> cluster, int count)
     {
         RaftNode leader = cluster[await cluster.LeaderAsync()];
         for (int i = 0; i < count; i++)
         {
-            _ = await leader.ProposeAsync(BitConverter.GetBytes(i), RealCluster.Soon());
+            _ = await leader.ProposeAsync(BitConverter.GetBytes(i), RaftCalls.Soon());
         }
     }
 
-    private static async Task<string> FollowerAsync(RealCluster cluster)
+    private static async Task<string> FollowerAsync(InProcessCluster<RaftNode> cluster)
     {
         string leader = await cluster.LeaderAsync();
-        return cluster.List.First(m => m.Name != leader && m.Role == MemberRole.Voter).Name;
+        return cluster.Layout.Members.First(m => m.Name != leader && m.Role == MemberRole.Voter).Name;
     }
 
     /// <summary>A voter stops, loses its directory in some way, and comes back whole under another id.</summary>
-    private static async Task ComeBackAsync(RealCluster cluster, string victim, Action<string> lose)
+    private static async Task ComeBackAsync(InProcessCluster<RaftNode> cluster, string victim, Action<string> lose)
     {
         MemberId old = cluster[victim].Status.MemberId;
         await cluster.StopAsync(victim);
@@ -371,26 +366,31 @@ public sealed class RejoinTests
     }
 
     /// <summary>In its role under another id everywhere, caught up, and equal.</summary>
-    private static async Task WholeAsync(RealCluster cluster, string victim, MemberId old, MemberRole role)
+    private static async Task WholeAsync(
+        InProcessCluster<RaftNode> cluster,
+        string victim,
+        MemberId old,
+        MemberRole role
+    )
     {
         long begun = Environment.TickCount64;
-        CancellationToken limit = RealCluster.Soon();
-        while (!cluster.Nodes.All(n => IsWhole(n.Configuration)))
+        CancellationToken limit = RaftCalls.Soon();
+        while (!cluster.Running.All(n => IsWhole(n.Configuration)))
         {
             if (limit.IsCancellationRequested)
             {
-                Assert.Fail($"{victim} is not whole:\n" + string.Join('\n', cluster.Nodes.Select(Describe)));
+                Assert.Fail($"{victim} is not whole:\n" + string.Join('\n', cluster.Running.Select(Describe)));
             }
             await Task.Delay(20, CancellationToken.None);
         }
-        _ = await cluster[victim].ReadBarrierAsync(RealCluster.Soon());
+        _ = await cluster[victim].ReadBarrierAsync(RaftCalls.Soon());
         await cluster.AssertEqualAsync();
         Assert.That(cluster[victim].Status.Problem, Is.Null);
         TestContext.Out.WriteLine($"{victim} whole after {Environment.TickCount64 - begun} ms");
 
         bool IsWhole(Configuration configuration) =>
             !configuration.IsJoint
-            && configuration.Members.Count == cluster.List.Count
+            && configuration.Members.Count == cluster.Layout.Members.Count
             && configuration.Members.Single(m => m.Name == victim) is { } member
             && member.Id != old
             && member.Role == role

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Loom.Raft.Host;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -24,16 +25,17 @@ public sealed class RunningReplicaTests
     [Test]
     public async Task A_start_that_fails_closes_the_state_and_leaves_the_directory_free()
     {
-        await using RealCluster cluster = new(("solo", MemberRole.Voter)) { HasDisks = true };
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");
+        cluster.Settings().HasDisks = true;
         RaftNode first = await cluster.StartAsync("solo");
-        _ = await first.ProposeAsync("a"u8.ToArray(), RealCluster.Soon());
+        _ = await first.ProposeAsync("a"u8.ToArray(), RaftCalls.Soon());
         await cluster.StopAsync("solo");
         Directory.Delete(cluster.DirectoryOf("solo"), recursive: true);
-        ListMachine machine = new(cluster.Disk("solo"));
-        RaftException error = await RealCluster.Thrown(() => RaftNode.OpenAsync(cluster.Options("solo"), machine));
+        ListMachine machine = new(cluster.Settings().Disk("solo"));
+        RaftException error = await RaftCalls.Thrown(() => RaftNode.OpenAsync(cluster.Options("solo"), machine));
         Assert.That(error.Message, Does.Contain("lost its tail"));
         Assert.That(machine.Closed);
         await using RaftNode next = await RaftNode.OpenAsync(cluster.Options("solo"), new ListMachine());
-        await next.WaitForLeaderAsync(RealCluster.Soon());
+        await next.WaitForLeaderAsync(RaftCalls.Soon());
     }
 }

@@ -15,11 +15,11 @@ public sealed class SnapshotTransferTests
     [Category(Tier.Slow)]
     public async Task A_member_that_fell_behind_the_log_gets_a_snapshot_while_writes_go_on()
     {
-        await using RealCluster cluster = ThatTruncates();
+        await using InProcessCluster<RaftNode> cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);
         string leader = await cluster.LeaderAsync();
-        string other = cluster.List.Select(m => m.Name).Single(n => n != leader && n != behind);
+        string other = cluster.Layout.Members.Select(m => m.Name).Single(n => n != leader && n != behind);
 
         using CancellationTokenSource enough = new();
         Task<int> writes = WriteUntilAsync(cluster[leader], enough.Token);
@@ -45,7 +45,7 @@ public sealed class SnapshotTransferTests
     [Category(Tier.Slow)]
     public async Task What_was_installed_is_there_after_a_restart()
     {
-        await using RealCluster cluster = ThatTruncates();
+        await using InProcessCluster<RaftNode> cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);
         await cluster.StartAsync(behind);
@@ -65,18 +65,18 @@ public sealed class SnapshotTransferTests
     [Category(Tier.Slow)]
     public async Task A_member_that_lost_its_records_takes_the_state_of_another()
     {
-        await using RealCluster cluster = ThatTruncates();
+        await using InProcessCluster<RaftNode> cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();
         for (byte i = 0; i < 100; i++)
         {
             await cluster[leader].ProposeAsync(new[] { i });
         }
-        string victim = cluster.List.Select(m => m.Name).First(n => n != leader);
-        await cluster[victim].WaitAsync(s => s.AppliedIndex >= 100 && s.CheckpointIndex > 60, RealCluster.Soon());
+        string victim = cluster.Layout.Members.Select(m => m.Name).First(n => n != leader);
+        await cluster[victim].WaitAsync(s => s.AppliedIndex >= 100 && s.CheckpointIndex > 60, RaftCalls.Soon());
         MemberId id = cluster[victim].Status.MemberId;
         await cluster.StopAsync(victim);
-        cluster.Disk(victim).Lose();
+        cluster.Settings().Disk(victim).Lose();
         await cluster.StartAsync(victim);
         await InstalledAsync(cluster, victim);
         await cluster.AssertEqualAsync();
@@ -88,12 +88,12 @@ public sealed class SnapshotTransferTests
     [Category(Tier.Slow)]
     public async Task Closing_in_the_middle_of_a_transfer_is_quick_on_both_sides([Values] bool source)
     {
-        await using RealCluster cluster = ThatTruncates();
+        await using InProcessCluster<RaftNode> cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);
 
         // The leader is the source if it is connected first, so both members are slow.
-        string[] sources = [.. cluster.List.Select(m => m.Name).Where(n => n != behind)];
+        string[] sources = [.. cluster.Layout.Members.Select(m => m.Name).Where(n => n != behind)];
         ListMachine[] machines = [.. sources.Select(cluster.Machine)];
         Array.ForEach(machines, machine => machine.OnChunk = static () => Thread.Sleep(50));
         await cluster.StartAsync(behind);
@@ -113,13 +113,11 @@ public sealed class SnapshotTransferTests
         await cluster.AssertEqualAsync();
     }
 
-    private static RealCluster ThatTruncates()
+    private static InProcessCluster<RaftNode> ThatTruncates()
     {
-        RealCluster cluster = new(("east", MemberRole.Voter), ("west", MemberRole.Voter), ("south", MemberRole.Voter))
-        {
-            HasDisks = true,
-        };
-        cluster.Change = static options =>
+        InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("east", "west", "south");
+        cluster.Settings().HasDisks = true;
+        cluster.Settings().Change = static options =>
         {
             options.SnapshotCount = 20;
             options.SnapshotCatchUpEntries = 5;
@@ -128,10 +126,10 @@ public sealed class SnapshotTransferTests
     }
 
     /// <summary>Stops a member that does not lead; the others write until the log does not reach back to it.</summary>
-    private static async Task<string> FallBehindAsync(RealCluster cluster)
+    private static async Task<string> FallBehindAsync(InProcessCluster<RaftNode> cluster)
     {
         string leader = await cluster.LeaderAsync();
-        string behind = cluster.List.Select(m => m.Name).Last(n => n != leader);
+        string behind = cluster.Layout.Members.Select(m => m.Name).Last(n => n != leader);
         await cluster[leader].ProposeAsync(new byte[] { 1 });
         await cluster.StopAsync(behind);
         leader = await cluster.LeaderAsync();
@@ -148,7 +146,7 @@ public sealed class SnapshotTransferTests
 
         // Entries leave the log when a checkpoint is taken, and a busy disk takes long for one.
         long written = cluster[leader].Status.CommitIndex;
-        CancellationToken limit = RealCluster.Soon();
+        CancellationToken limit = RaftCalls.Soon();
         while (cluster[leader].Status.CheckpointIndex <= written)
         {
             await cluster[leader].ProposeAsync(new byte[] { 2 }, limit);
@@ -156,11 +154,11 @@ public sealed class SnapshotTransferTests
         return behind;
     }
 
-    private static async Task InstalledAsync(RealCluster cluster, string name)
+    private static async Task InstalledAsync(InProcessCluster<RaftNode> cluster, string name)
     {
         await Wait.UntilAsync(() => cluster.Machine(name).Switches == 1);
-        long commit = cluster.Nodes.Max(n => n.Status.CommitIndex);
-        await cluster[name].WaitAsync(s => s.AppliedIndex >= commit, RealCluster.Soon());
+        long commit = cluster.Running.Max(n => n.Status.CommitIndex);
+        await cluster[name].WaitAsync(s => s.AppliedIndex >= commit, RaftCalls.Soon());
     }
 
     private static async Task<int> WriteUntilAsync(RaftNode node, CancellationToken enough)

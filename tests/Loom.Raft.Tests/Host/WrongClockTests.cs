@@ -19,12 +19,12 @@ internal sealed class WrongClockTests
     public async Task A_clock_at_half_speed_gets_no_read_lease_and_the_leader_says_so()
     {
         using Events log = new();
-        await using RealCluster cluster = RealCluster.OfThree();
-        cluster.Change = options =>
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
+        cluster.Settings().Change = options =>
             (options.FirstSettings, options.LoggerFactory) = ([$"{ClusterSettings.ReadLeases}=2s"], log);
         await cluster.StartAsync("east");
         await cluster.StartAsync("west");
-        cluster.Now = static () => MonotonicClock.Nanoseconds / 2;
+        cluster.Settings().Now = static () => MonotonicClock.Nanoseconds / 2;
         await cluster.StartAllAsync("south");
         (IRaftNode east, IRaftNode west, IRaftNode south) = (cluster["east"], cluster["west"], cluster["south"]);
 
@@ -34,7 +34,7 @@ internal sealed class WrongClockTests
         {
             if (south.Status.Role == ReplicaRole.Leader)
             {
-                await south.TransferLeadershipAsync(east.Status.MemberId, RealCluster.Soon());
+                await south.TransferLeadershipAsync(east.Status.MemberId, RaftCalls.Soon());
             }
 
             Assert.That(south.TakeReadLease(), Is.Null);
@@ -53,13 +53,13 @@ internal sealed class WrongClockTests
     public async Task The_others_tell_of_a_clock_that_stood_still()
     {
         using Events log = new();
-        await using RealCluster cluster = RealCluster.OfThree();
-        cluster.Change = options => options.LoggerFactory = log;
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
+        cluster.Settings().Change = options => options.LoggerFactory = log;
         await cluster.StartAsync("east");
         await cluster.StartAsync("west");
         long stoppedAt = long.MaxValue;
         const long Pause = 5_000_000_000;
-        cluster.Now = () =>
+        cluster.Settings().Now = () =>
         {
             // Each thread of the member that looks at its clock waits for the end of the pause.
             long from = Volatile.Read(ref stoppedAt);
@@ -80,39 +80,37 @@ internal sealed class WrongClockTests
     public async Task A_leader_and_an_observer_go_by_the_date_of_the_others_and_the_source_knows_the_observers_clock()
     {
         using Events log = new();
-        await using RealCluster cluster = RealCluster.OfThree();
-        cluster.Change = options => options.LoggerFactory = log;
+        await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
+        cluster.Settings().Change = options => options.LoggerFactory = log;
         long[] errors = new long[3];
         string[] names = ["east", "west", "south"];
         foreach ((int i, string name) in names.Index())
         {
-            cluster.Date = () => AgreedDate.SystemDate() + Volatile.Read(ref errors[i]);
+            cluster.Settings().Date = () => AgreedDate.SystemDate() + Volatile.Read(ref errors[i]);
             await cluster.StartAsync(name);
         }
 
-        await Wait.UntilAsync(() => cluster.Nodes.All(node => node.Date.Offset is not null));
+        await Wait.UntilAsync(() => cluster.Running.All(node => node.Date.Offset is not null));
         string leader = await cluster.LeaderAsync();
         Volatile.Write(ref errors[Array.IndexOf(names, leader)], Year);
         await Wait.UntilAsync(() => log.Has(DateEvents.DateWrong));
 
-        (cluster.Date, cluster.Now) = (
-            static () => AgreedDate.SystemDate() - Year,
-            static () => MonotonicClock.Nanoseconds / 2
-        );
+        cluster.Settings().Date = static () => AgreedDate.SystemDate() - Year;
+        cluster.Settings().Now = static () => MonotonicClock.Nanoseconds / 2;
         RaftNode observer = await cluster.StartAsync("edge", options =>
         {
             (options.InitialCluster, options.AdvertiseClientUrls) = ([], []);
-            options.Seeds = [$"http://127.0.0.1:{cluster.PortOf(leader)}"];
+            options.Seeds = [$"http://127.0.0.1:{cluster.Layout.PeerPortOf(leader)}"];
         });
-        await ((IRaftNode)observer).ReadIndexAsync(RealCluster.Soon());
+        await ((IRaftNode)observer).ReadIndexAsync(RaftCalls.Soon());
         Assert.That(observer.Date.Offset, Is.Not.Null, "it is known after the first read");
         Assert.That(
-            cluster.Nodes.Select(node => node.Date.Read()),
+            cluster.Running.Select(node => node.Date.Read()),
             Is.All.EqualTo(DateTimeOffset.UtcNow).Within(TimeSpan.FromMinutes(5))
         );
 
         await Wait.UntilAsync(() =>
-            cluster.Nodes.SelectMany(node => node.Status.ObserverClocks).ToArray()
+            cluster.Running.SelectMany(node => node.Status.ObserverClocks).ToArray()
                 is [{ Name: "edge", DateAhead.Days: -364 or -365, Rate.Faster: > -0.55 and < -0.45 }]
         );
         Array.Clear(errors);

@@ -85,6 +85,8 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
 
     public ulong ClusterId => 1;
 
+    public bool IsConnected => targets.All(target => transport.IsUp(target.Id, ChannelKind.Control));
+
     public (SnapshotManifest Manifest, ByteInstallation Installation) Take()
     {
         Assert.That(Done.TryTake(out (SnapshotManifest, ByteInstallation) done, 60_000), "no snapshot came");
@@ -151,19 +153,6 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
 
     public void Collected(SnapshotManifest manifest, IStateInstallation installation) =>
         Done.Add((manifest, (ByteInstallation)installation));
-
-    public void WaitUntilUp()
-    {
-        long until = MonotonicClock.Nanoseconds + 60_000_000_000;
-        while (!targets.All(t => transport.IsUp(t.Id, ChannelKind.Control)))
-        {
-            if (MonotonicClock.Nanoseconds > until)
-            {
-                Assert.Fail("the lanes did not come up");
-            }
-            Thread.Sleep(2);
-        }
-    }
 
     /// <summary>Its process dies, as far as the others can see.</summary>
     public void Die()

@@ -13,28 +13,28 @@ public sealed class TransferTests
 
     [Test]
     [Category(Tier.Slow)]
-    public void A_state_arrives_as_it_was_captured()
+    public async Task A_state_arrives_as_it_was_captured()
     {
-        using TransferCluster cluster = new(["a", "b"]);
-        byte[] state = cluster[2].State = RandomBytes(20 * Megabyte);
-        cluster[1].Fetcher.Want(900);
-        (SnapshotManifest manifest, ByteInstallation got) = cluster[1].Take();
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);
+        byte[] state = cluster["m2"].State = RandomBytes(20 * Megabyte);
+        cluster["m1"].Fetcher.Want(900);
+        (SnapshotManifest manifest, ByteInstallation got) = cluster["m1"].Take();
         Assert.That(got.Bytes.AsSpan().SequenceEqual(state));
         Assert.That(
             (manifest.At.Index, manifest.At.Term, manifest.Source),
-            Is.EqualTo((TransferMember.Index, 3L, TransferCluster.IdOf(2)))
+            Is.EqualTo((TransferMember.Index, 3L, TransferKind.IdOf(2)))
         );
         Assert.That(manifest.At.Section.ToArray(), Is.EqualTo(new byte[] { 9 }));
-        Assert.That(() => cluster[2].Source.Held, Is.Zero.After(60_000, 5), "the capture is given back at once");
+        Assert.That(() => cluster["m2"].Source.Held, Is.Zero.After(60_000, 5), "the capture is given back at once");
     }
 
     [Test]
-    public void An_empty_state_arrives_too()
+    public async Task An_empty_state_arrives_too()
     {
-        using TransferCluster cluster = new(["a", "b"]);
-        cluster[2].State = [];
-        cluster[1].Fetcher.Want(1);
-        Assert.That(cluster[1].Take().Installation.Length, Is.Zero);
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);
+        cluster["m2"].State = [];
+        cluster["m1"].Fetcher.Want(1);
+        Assert.That(cluster["m1"].Take().Installation.Length, Is.Zero);
     }
 
     /// <summary>
@@ -43,14 +43,17 @@ public sealed class TransferTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void A_broken_transfer_goes_on_where_it_stood([Values(1, 2, 3)] int seed)
+    public async Task A_broken_transfer_goes_on_where_it_stood([Values(1, 2, 3)] int seed)
     {
         Random random = new(seed);
-        using TransferCluster cluster = new(["a", "b"], bytesPerSecond: 100 * Megabyte);
-        byte[] state = cluster[2].State = RandomBytes(16 * Megabyte);
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "b"],
+            bytesPerSecond: 100 * Megabyte
+        );
+        byte[] state = cluster["m2"].State = RandomBytes(16 * Megabyte);
         Queue<long> breaks = new(Enumerable.Range(0, 6).Select(_ => random.NextInt64(1, state.Length)).Order());
         bool here = false;
-        cluster[1].OnBegun = begun =>
+        cluster["m1"].OnBegun = begun =>
             begun.OnWrite = at =>
             {
                 if (breaks.TryPeek(out long next) && at >= next && (here = !here))
@@ -59,8 +62,8 @@ public sealed class TransferTests
                 }
             };
         BulkConnection? served = null;
-        cluster[2].Events.OnServe = connection => cluster[2].Source.Serve(served = connection);
-        cluster[2].OnCaptured = captured =>
+        cluster["m2"].Events.OnServe = connection => cluster["m2"].Source.Serve(served = connection);
+        cluster["m2"].OnCaptured = captured =>
             captured.OnRead = at =>
             {
                 if (breaks.TryPeek(out long next) && at >= next && !here)
@@ -69,40 +72,43 @@ public sealed class TransferTests
                     served!.Dispose();
                 }
             };
-        cluster[1].Fetcher.Want(900);
-        Assert.That(cluster[1].Take().Installation.Bytes.AsSpan().SequenceEqual(state));
+        cluster["m1"].Fetcher.Want(900);
+        Assert.That(cluster["m1"].Take().Installation.Bytes.AsSpan().SequenceEqual(state));
         Assert.That(breaks, Is.Empty);
-        Assert.That(cluster[1].Begun, Has.Count.EqualTo(1), "one installation all the time");
-        ByteState sent = cluster[2].Captured.Single();
+        Assert.That(cluster["m1"].Begun, Has.Count.EqualTo(1), "one installation all the time");
+        ByteState sent = cluster["m2"].Captured.Single();
         Assert.That(sent.FirstReads, Is.EqualTo(1), "the first chunk is sent once");
         Assert.That(sent.BytesRead, Is.LessThan(state.Length * 3L / 2), "only what was under way is sent again");
 
         void HangUp()
         {
             _ = breaks.TryDequeue(out _);
-            cluster[1].HangUp();
+            cluster["m1"].HangUp();
         }
     }
 
     [Test]
-    public void When_the_source_dies_the_next_one_is_asked()
+    public async Task When_the_source_dies_the_next_one_is_asked()
     {
-        using TransferCluster cluster = new(["a", "a", "b"], bytesPerSecond: 100 * Megabyte);
-        byte[] state = cluster[2].State = cluster[3].State = RandomBytes(8 * Megabyte);
-        cluster[2].OnCaptured = captured =>
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "a", "b"],
+            bytesPerSecond: 100 * Megabyte
+        );
+        byte[] state = cluster["m2"].State = cluster["m3"].State = RandomBytes(8 * Megabyte);
+        cluster["m2"].OnCaptured = captured =>
             captured.OnRead = at =>
             {
                 if (at > 4 * Megabyte)
                 {
-                    new Thread(cluster[2].Die).Start();
+                    new Thread(cluster["m2"].Die).Start();
                 }
             };
-        cluster[1].Fetcher.Want(900);
-        (SnapshotManifest manifest, ByteInstallation got) = cluster[1].Take();
-        Assert.That(cluster[2].Captured, Has.Count.EqualTo(1), "the one in the same datacenter was asked first");
-        Assert.That(manifest.Source, Is.EqualTo(TransferCluster.IdOf(3)));
+        cluster["m1"].Fetcher.Want(900);
+        (SnapshotManifest manifest, ByteInstallation got) = cluster["m1"].Take();
+        Assert.That(cluster["m2"].Captured, Has.Count.EqualTo(1), "the one in the same datacenter was asked first");
+        Assert.That(manifest.Source, Is.EqualTo(TransferKind.IdOf(3)));
         Assert.That(got.Bytes.AsSpan().SequenceEqual(state));
-        Assert.That(cluster[1].Begun[0].Disposed, "what the dead one had sent is deleted");
+        Assert.That(cluster["m1"].Begun[0].Disposed, "what the dead one had sent is deleted");
     }
 
     /// <summary>
@@ -111,24 +117,24 @@ public sealed class TransferTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void Damage_at_the_source_is_refused_and_another_is_asked()
+    public async Task Damage_at_the_source_is_refused_and_another_is_asked()
     {
-        using TransferCluster cluster = new(["a", "a", "b"]);
-        byte[] state = cluster[2].State = cluster[3].State = RandomBytes(4 * Megabyte);
-        cluster[2].OnCaptured = static captured => captured.DamagedAt = 3 * Megabyte;
-        cluster[1].Fetcher.Want(900);
-        (SnapshotManifest manifest, ByteInstallation got) = cluster[1].Take();
-        Assert.That(manifest.Source, Is.EqualTo(TransferCluster.IdOf(3)));
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "a", "b"]);
+        byte[] state = cluster["m2"].State = cluster["m3"].State = RandomBytes(4 * Megabyte);
+        cluster["m2"].OnCaptured = static captured => captured.DamagedAt = 3 * Megabyte;
+        cluster["m1"].Fetcher.Want(900);
+        (SnapshotManifest manifest, ByteInstallation got) = cluster["m1"].Take();
+        Assert.That(manifest.Source, Is.EqualTo(TransferKind.IdOf(3)));
         Assert.That(got.Bytes.AsSpan().SequenceEqual(state));
-        Assert.That(cluster[2].Captured, Has.Count.EqualTo(1));
+        Assert.That(cluster["m2"].Captured, Has.Count.EqualTo(1));
     }
 
     [Test]
-    public void A_source_that_cannot_read_its_state_says_so_and_another_is_asked()
+    public async Task A_source_that_cannot_read_its_state_says_so_and_another_is_asked()
     {
-        using TransferCluster cluster = new(["a", "a", "b"]);
-        byte[] state = cluster[2].State = cluster[3].State = RandomBytes(4 * Megabyte);
-        cluster[2].OnCaptured = static captured =>
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "a", "b"]);
+        byte[] state = cluster["m2"].State = cluster["m3"].State = RandomBytes(4 * Megabyte);
+        cluster["m2"].OnCaptured = static captured =>
             captured.OnRead = static at =>
             {
                 if (at > Megabyte)
@@ -136,9 +142,9 @@ public sealed class TransferTests
                     throw new RaftException(RaftErrorCode.Corruption, "a record is damaged");
                 }
             };
-        cluster[1].Fetcher.Want(900);
-        (SnapshotManifest manifest, ByteInstallation got) = cluster[1].Take();
-        Assert.That(manifest.Source, Is.EqualTo(TransferCluster.IdOf(3)));
+        cluster["m1"].Fetcher.Want(900);
+        (SnapshotManifest manifest, ByteInstallation got) = cluster["m1"].Take();
+        Assert.That(manifest.Source, Is.EqualTo(TransferKind.IdOf(3)));
         Assert.That(got.Bytes.AsSpan().SequenceEqual(state));
     }
 
@@ -148,18 +154,19 @@ public sealed class TransferTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void Damage_on_the_way_breaks_the_connection_and_no_more()
+    public async Task Damage_on_the_way_breaks_the_connection_and_no_more()
     {
         FlippingProxy? proxy = null;
-        using TransferCluster cluster = new(["a", "b"], dialled: port =>
-            (proxy = new FlippingProxy(port, 3 * Megabyte)).Port
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "b"],
+            dialled: port => (proxy = new FlippingProxy(port, 3 * Megabyte)).Port
         );
-        byte[] state = cluster[2].State = RandomBytes(8 * Megabyte);
-        cluster[1].Fetcher.Want(900);
-        Assert.That(cluster[1].Take().Installation.Bytes.AsSpan().SequenceEqual(state));
+        byte[] state = cluster["m2"].State = RandomBytes(8 * Megabyte);
+        cluster["m1"].Fetcher.Want(900);
+        Assert.That(cluster["m1"].Take().Installation.Bytes.AsSpan().SequenceEqual(state));
         Assert.That(proxy!.Flips, Is.EqualTo(1));
-        Assert.That(cluster[1].Begun, Has.Count.EqualTo(1));
-        Assert.That(cluster[2].Captured.Single().FirstReads, Is.EqualTo(1));
+        Assert.That(cluster["m1"].Begun, Has.Count.EqualTo(1));
+        Assert.That(cluster["m2"].Captured.Single().FirstReads, Is.EqualTo(1));
         proxy.Dispose();
     }
 
@@ -168,56 +175,62 @@ public sealed class TransferTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void A_slow_receiver_makes_the_source_wait()
+    public async Task A_slow_receiver_makes_the_source_wait()
     {
-        using TransferCluster cluster = new(["a", "b"]);
-        cluster[2].State = RandomBytes(48 * Megabyte);
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);
+        cluster["m2"].State = RandomBytes(48 * Megabyte);
         long lead = 0;
-        cluster[1].OnBegun = begun =>
+        cluster["m1"].OnBegun = begun =>
             begun.OnWrite = at =>
             {
-                lead = Math.Max(lead, cluster[2].Captured[0].BytesRead - at);
+                lead = Math.Max(lead, cluster["m2"].Captured[0].BytesRead - at);
                 Thread.Sleep(1);
             };
-        cluster[1].Fetcher.Want(900);
-        _ = cluster[1].Take();
+        cluster["m1"].Fetcher.Want(900);
+        _ = cluster["m1"].Take();
         Assert.That(lead, Is.LessThan(24 * Megabyte));
     }
 
     [Test]
     [Category(Tier.Slow)]
-    public void The_rate_limit_holds()
+    public async Task The_rate_limit_holds()
     {
-        using TransferCluster cluster = new(["a", "b"], bytesPerSecond: 16 * Megabyte);
-        cluster[2].State = RandomBytes(16 * Megabyte);
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "b"],
+            bytesPerSecond: 16 * Megabyte
+        );
+        cluster["m2"].State = RandomBytes(16 * Megabyte);
         long start = Stopwatch.GetTimestamp();
-        cluster[1].Fetcher.Want(900);
-        _ = cluster[1].Take();
+        cluster["m1"].Fetcher.Want(900);
+        _ = cluster["m1"].Take();
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
         Assert.That(seconds, Is.GreaterThan(0.9));
     }
 
     [Test]
     [Category(Tier.Slow)]
-    public void A_third_receiver_is_refused_until_there_is_a_place()
+    public async Task A_third_receiver_is_refused_until_there_is_a_place()
     {
-        using TransferCluster cluster = new(["a", "b", "c", "d"], bytesPerSecond: 16 * Megabyte);
-        byte[] state = cluster[4].State = RandomBytes(4 * Megabyte);
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "b", "c", "d"],
+            bytesPerSecond: 16 * Megabyte
+        );
+        byte[] state = cluster["m4"].State = RandomBytes(4 * Megabyte);
         int most = 0;
-        cluster[4].OnCaptured = captured =>
+        cluster["m4"].OnCaptured = captured =>
             captured.OnRead = _ =>
             {
                 // The first receiver must not be done before the second one has come.
-                SpinWait.SpinUntil(() => cluster[4].Captured.Count > 1, 60_000);
-                most = Math.Max(most, cluster[4].Source.Held);
+                SpinWait.SpinUntil(() => cluster["m4"].Captured.Count > 1, 60_000);
+                most = Math.Max(most, cluster["m4"].Source.Held);
             };
         for (int i = 1; i <= 3; i++)
         {
-            cluster[i].Fetcher.Want(900);
+            cluster[$"m{i}"].Fetcher.Want(900);
         }
         for (int i = 1; i <= 3; i++)
         {
-            Assert.That(cluster[i].Take().Installation.Bytes.AsSpan().SequenceEqual(state), $"member {i}");
+            Assert.That(cluster[$"m{i}"].Take().Installation.Bytes.AsSpan().SequenceEqual(state), $"member {i}");
         }
         Assert.That(most, Is.EqualTo(2));
     }
@@ -227,58 +240,64 @@ public sealed class TransferTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void One_transfer_enters_a_datacenter()
+    public async Task One_transfer_enters_a_datacenter()
     {
-        using TransferCluster cluster = new(["a", "a", "b"], bytesPerSecond: 16 * Megabyte);
-        byte[] state = cluster[3].State = RandomBytes(8 * Megabyte);
-        cluster[1].SaysFetching = cluster[2].SaysFetching = true;
-        cluster[1].Fetcher.Want(900);
-        cluster[2].Fetcher.Want(900);
-        (SnapshotManifest manifest, ByteInstallation first) = cluster[1].Take();
-        Assert.That(manifest.Source, Is.EqualTo(TransferCluster.IdOf(3)));
-        cluster[1].SaysFetching = false;
-        cluster[1].State = first.Bytes;
-        (manifest, ByteInstallation second) = cluster[2].Take();
-        Assert.That(manifest.Source, Is.EqualTo(TransferCluster.IdOf(1)), "the neighbour's");
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "a", "b"],
+            bytesPerSecond: 16 * Megabyte
+        );
+        byte[] state = cluster["m3"].State = RandomBytes(8 * Megabyte);
+        cluster["m1"].SaysFetching = cluster["m2"].SaysFetching = true;
+        cluster["m1"].Fetcher.Want(900);
+        cluster["m2"].Fetcher.Want(900);
+        (SnapshotManifest manifest, ByteInstallation first) = cluster["m1"].Take();
+        Assert.That(manifest.Source, Is.EqualTo(TransferKind.IdOf(3)));
+        cluster["m1"].SaysFetching = false;
+        cluster["m1"].State = first.Bytes;
+        (manifest, ByteInstallation second) = cluster["m2"].Take();
+        Assert.That(manifest.Source, Is.EqualTo(TransferKind.IdOf(1)), "the neighbour's");
         Assert.That(second.Bytes.AsSpan().SequenceEqual(state));
-        Assert.That(cluster[3].Captured, Has.Count.EqualTo(1));
+        Assert.That(cluster["m3"].Captured, Has.Count.EqualTo(1));
     }
 
     [Test]
-    public void The_leader_is_asked_when_no_other_can()
+    public async Task The_leader_is_asked_when_no_other_can()
     {
-        using TransferCluster cluster = new(["a", "b", "c"]);
-        cluster[1].Leader = TransferCluster.IdOf(2);
-        cluster[2].State = RandomBytes(Megabyte);
-        cluster[1].Fetcher.Want(900);
-        (SnapshotManifest manifest, ByteInstallation first) = cluster[1].Take();
-        Assert.That(manifest.Source, Is.EqualTo(TransferCluster.IdOf(2)));
-        cluster[3].State = RandomBytes(Megabyte);
-        cluster[1].Fetcher.Settled(first);
-        Assert.That(cluster[1].Take().Manifest.Source, Is.EqualTo(TransferCluster.IdOf(3)), "and not when another can");
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b", "c"]);
+        cluster["m1"].Leader = TransferKind.IdOf(2);
+        cluster["m2"].State = RandomBytes(Megabyte);
+        cluster["m1"].Fetcher.Want(900);
+        (SnapshotManifest manifest, ByteInstallation first) = cluster["m1"].Take();
+        Assert.That(manifest.Source, Is.EqualTo(TransferKind.IdOf(2)));
+        cluster["m3"].State = RandomBytes(Megabyte);
+        cluster["m1"].Fetcher.Settled(first);
+        Assert.That(cluster["m1"].Take().Manifest.Source, Is.EqualTo(TransferKind.IdOf(3)), "and not when another can");
         Assert.That(first.Disposed, "what the replica is done with is disposed of");
     }
 
     [Test]
-    public void When_the_need_ends_nothing_is_handed_over_and_all_is_given_back()
+    public async Task When_the_need_ends_nothing_is_handed_over_and_all_is_given_back()
     {
-        using TransferCluster cluster = new(
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
             ["a", "b"],
             new SourceLimits { IdleTime = 100_000_000 },
             bytesPerSecond: 16 * Megabyte
         );
-        cluster[2].State = RandomBytes(16 * Megabyte);
-        cluster[1].OnBegun = begun =>
+        cluster["m2"].State = RandomBytes(16 * Megabyte);
+        cluster["m1"].OnBegun = begun =>
             begun.OnWrite = at =>
             {
                 if (at > 2 * Megabyte)
                 {
-                    cluster[1].Fetcher.Want(null);
+                    cluster["m1"].Fetcher.Want(null);
                 }
             };
-        cluster[1].Fetcher.Want(900);
-        Assert.That(() => cluster[2].Captured.Count == 1 && cluster[2].Source.Held == 0, Is.True.After(60_000, 5));
-        Assert.That(cluster[1].Done, Is.Empty);
+        cluster["m1"].Fetcher.Want(900);
+        Assert.That(
+            () => cluster["m2"].Captured.Count == 1 && cluster["m2"].Source.Held == 0,
+            Is.True.After(60_000, 5)
+        );
+        Assert.That(cluster["m1"].Done, Is.Empty);
     }
 
     /// <summary>
@@ -286,16 +305,16 @@ public sealed class TransferTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void A_capture_that_nobody_comes_back_for_is_given_up()
+    public async Task A_capture_that_nobody_comes_back_for_is_given_up()
     {
-        using TransferCluster cluster = new(
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
             ["a", "b"],
             new SourceLimits { IdleTime = 50_000_000 },
             bytesPerSecond: 32 * Megabyte
         );
-        byte[] state = cluster[2].State = RandomBytes(8 * Megabyte);
+        byte[] state = cluster["m2"].State = RandomBytes(8 * Megabyte);
         bool broken = false;
-        cluster[1].OnBegun = begun =>
+        cluster["m1"].OnBegun = begun =>
             begun.OnWrite = at =>
             {
                 if (at < 2 * Megabyte || broken)
@@ -303,31 +322,35 @@ public sealed class TransferTests
                     return;
                 }
                 broken = true;
-                cluster[1].HangUp();
-                SpinWait.SpinUntil(() => cluster[2].Captured[0].Disposed, 60_000);
+                cluster["m1"].HangUp();
+                SpinWait.SpinUntil(() => cluster["m2"].Captured[0].Disposed, 60_000);
             };
-        cluster[1].Fetcher.Want(900);
-        Assert.That(cluster[1].Take().Installation.Bytes.AsSpan().SequenceEqual(state));
-        Assert.That(cluster[2].Captured, Has.Count.EqualTo(2));
-        Assert.That(cluster[1].Begun.Select(b => b.Disposed), Is.EqualTo(new[] { true, false }));
+        cluster["m1"].Fetcher.Want(900);
+        Assert.That(cluster["m1"].Take().Installation.Bytes.AsSpan().SequenceEqual(state));
+        Assert.That(cluster["m2"].Captured, Has.Count.EqualTo(2));
+        Assert.That(cluster["m1"].Begun.Select(b => b.Disposed), Is.EqualTo(new[] { true, false }));
     }
 
     [Test]
     [Category(Tier.Slow)]
-    public void A_capture_is_held_no_longer_than_it_may_be()
+    public async Task A_capture_is_held_no_longer_than_it_may_be()
     {
-        using TransferCluster cluster = new(
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
             ["a", "b", "c"],
             new SourceLimits { Age = 200_000_000 },
             bytesPerSecond: 16 * Megabyte
         );
-        cluster[2].State = RandomBytes(16 * Megabyte);
-        cluster[1].Fetcher.Want(900);
-        Assert.That(() => cluster[2].Captured.Count, Is.GreaterThan(1).After(60_000, 5), "asked again for a new one");
-        Assert.That(cluster[2].Captured[0].Disposed);
-        byte[] small = cluster[2].State = RandomBytes(Megabyte);
+        cluster["m2"].State = RandomBytes(16 * Megabyte);
+        cluster["m1"].Fetcher.Want(900);
         Assert.That(
-            cluster[1].Take().Installation.Bytes.AsSpan().SequenceEqual(small),
+            () => cluster["m2"].Captured.Count,
+            Is.GreaterThan(1).After(60_000, 5),
+            "asked again for a new one"
+        );
+        Assert.That(cluster["m2"].Captured[0].Disposed);
+        byte[] small = cluster["m2"].State = RandomBytes(Megabyte);
+        Assert.That(
+            cluster["m1"].Take().Installation.Bytes.AsSpan().SequenceEqual(small),
             "what fits into the time arrives"
         );
     }
@@ -336,13 +359,16 @@ public sealed class TransferTests
     [Category(Tier.Slow)]
     public async Task Closing_in_the_middle_waits_for_nobody()
     {
-        TransferCluster cluster = new(["a", "b"], bytesPerSecond: 16 * Megabyte);
-        cluster[2].State = RandomBytes(64 * Megabyte);
-        cluster[1].Fetcher.Want(900);
-        Assert.That(() => cluster[1].Fetcher.Progress?.ReceivedBytes, Is.GreaterThan(Megabyte).After(60_000, 5));
-        Assert.That(cluster[1].Fetcher.Progress!.SourceId, Is.EqualTo(TransferCluster.IdOf(2)));
-        await Task.Run(cluster.Dispose).WaitAsync(Wait.Timeout);
-        Assert.That(cluster[1].Begun.Single().Disposed);
+        InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(
+            ["a", "b"],
+            bytesPerSecond: 16 * Megabyte
+        );
+        cluster["m2"].State = RandomBytes(64 * Megabyte);
+        cluster["m1"].Fetcher.Want(900);
+        Assert.That(() => cluster["m1"].Fetcher.Progress?.ReceivedBytes, Is.GreaterThan(Megabyte).After(60_000, 5));
+        Assert.That(cluster["m1"].Fetcher.Progress!.SourceId, Is.EqualTo(TransferKind.IdOf(2)));
+        await Task.Run(async () => await cluster.DisposeAsync()).WaitAsync(Wait.Timeout);
+        Assert.That(cluster["m1"].Begun.Single().Disposed);
     }
 
     private static byte[] RandomBytes(int count)

@@ -12,7 +12,14 @@ public sealed class LeaderPlacementTests
     private const long Second = 1_000_000_000;
     private const ulong All = 0b111;
 
-    private static readonly Configuration Three = Clusters.Of(3, 0, PlacementGoal.Majority, "east", "west", "south");
+    private static readonly Configuration Three = Configurations.Of(
+        3,
+        0,
+        PlacementGoal.Majority,
+        "east",
+        "west",
+        "south"
+    );
 
     private readonly SortedDictionary<MemberId, long> writes = [];
     private MemberHealth members = null!;

@@ -24,7 +24,7 @@ public sealed class MembershipPlanTests
     [TestCase("1v 2v 3s", "v3", "1v 2v 3s", TestName = "a standby already")]
     [TestCase("1v 2v 3v", "-9", "1v 2v 3v", TestName = "removed already")]
     public void A_change_leads_to(string before, string steps, string after) =>
-        Assert.That(Clusters.Format(Plan(before, steps).Wanted!), Is.EqualTo(after));
+        Assert.That(Configurations.Format(Plan(before, steps).Wanted!), Is.EqualTo(after));
 
     [TestCase("1v 2v 3v", "^9", MembershipRefusal.NotFound)]
     [TestCase("1v 2v 3v", "v9", MembershipRefusal.NotFound)]
@@ -143,7 +143,7 @@ public sealed class MembershipPlanTests
     [Test]
     public void The_voters_that_are_left_can_meet_the_goal()
     {
-        Configuration before = WithUrls(Clusters.Of(3, 0, PlacementGoal.TwoDatacenters, "east", "east", "west"));
+        Configuration before = WithUrls(Configurations.Of(3, 0, PlacementGoal.TwoDatacenters, "east", "east", "west"));
         PlannedChange planned = new MembershipPlan(before, _ => true).Apply(new([Step("-3")]));
         Assert.That(planned.Refusal, Is.EqualTo(MembershipRefusal.NoQuorumLeft));
         Assert.That(planned.Reason, Does.Contain("two datacenters"));
@@ -152,12 +152,12 @@ public sealed class MembershipPlanTests
     [Test]
     public void A_cluster_of_one_without_a_port_takes_no_further_member()
     {
-        PlannedChange planned = new MembershipPlan(Clusters.Parse(["1v"]), _ => true).Apply(new([Step("+2j")]));
+        PlannedChange planned = new MembershipPlan(Configurations.Parse(["1v"]), _ => true).Apply(new([Step("+2j")]));
         Assert.That(planned.Refusal, Is.EqualTo(MembershipRefusal.BadPeerUrl));
         Assert.That(planned.Reason, Does.Contain("m1").And.Contain("--initial-advertise-peer-urls"));
     }
 
-    private static Configuration Reachable(string members) => WithUrls(Clusters.Parse(members.Split(' ')));
+    private static Configuration Reachable(string members) => WithUrls(Configurations.Parse(members.Split(' ')));
 
     private static Configuration WithUrls(Configuration configuration) =>
         configuration with
@@ -180,7 +180,7 @@ public sealed class MembershipPlanTests
                 id,
                 $"m{id}",
                 $"m{id}",
-                Clusters.Parse([word[1..]]).Members[0].Role,
+                Configurations.Parse([word[1..]]).Members[0].Role,
                 [$"http://m{id}:1"]
             ),
             '-' => MemberStep.Remove(id),

@@ -44,7 +44,7 @@ public sealed class PromotionTests
         long changedAt = 4000
     ) =>
         Promotion.Next(
-            new ConfigurationAt(changedAt, Clusters.Parse(members.Split(' '))),
+            new ConfigurationAt(changedAt, Configurations.Parse(members.Split(' '))),
             [.. heard.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => View(word, heardAt))],
             lastIndex: 6000,
             readySince,
@@ -52,7 +52,7 @@ public sealed class PromotionTests
             Now
         )
             is { } change
-            ? Clusters.Format(change.Configuration)
+            ? Configurations.Format(change.Configuration)
             : null;
 
     private static PeerView View(string word, long heardAt)

@@ -14,7 +14,7 @@ public sealed class ReplacementTests
 {
     private const long Second = 1_000_000_000;
     private const long Now = 1000 * Second;
-    private static readonly Configuration Before = Clusters.Parse("1v 2v 3v 4s".Split(' '));
+    private static readonly Configuration Before = Configurations.Parse("1v 2v 3v 4s".Split(' '));
 
     private readonly SortedDictionary<ulong, PeerView> peers = [];
 
@@ -55,7 +55,7 @@ public sealed class ReplacementTests
     )
     {
         See(4, secondsAgo, match: 100);
-        Assert.That(Next(Clusters.Parse(["1v", "2v", "3v", "4" + role]), Newcomer(7, "m4")), Is.EqualTo(members));
+        Assert.That(Next(Configurations.Parse(["1v", "2v", "3v", "4" + role]), Newcomer(7, "m4")), Is.EqualTo(members));
     }
 
     [TestCase(6000L, 0.0, 5.0, true, "1v 2v 4s 7v", TestName = "caught up")]
@@ -106,14 +106,14 @@ public sealed class ReplacementTests
     public void While_voters_change_nothing_is_proposed()
     {
         See(3, secondsAgo: 60, match: 4000);
-        Configuration joint = JointConsensus.Towards(Before, Clusters.Parse("1v 2v 4v".Split(' ')))!;
+        Configuration joint = JointConsensus.Towards(Before, Configurations.Parse("1v 2v 4v".Split(' ')))!;
         Assert.That(Next(joint, Newcomer(7, "m2")), Is.Null);
     }
 
     private string? Next(Configuration current, params Member[] newcomers) =>
         Replacement.Next(current, newcomers, [.. peers.Values], new MemberId(1), lastIndex: 6000, 5 * Second, Now)
             is { } change
-            ? Clusters.Format(change.Configuration)
+            ? Configurations.Format(change.Configuration)
             : null;
 
     private void See(ulong id, double secondsAgo, long match, bool replicating = true) =>
@@ -133,7 +133,7 @@ public sealed class ReplacementTests
 
     private static Configuration WithLearner(string members, ulong id, string name)
     {
-        Configuration before = Clusters.Parse(members.Split(' '));
+        Configuration before = Configurations.Parse(members.Split(' '));
         return before with { Members = [.. before.Members, Newcomer(id, name)] };
     }
 }

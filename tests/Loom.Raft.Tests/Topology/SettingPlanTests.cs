@@ -80,6 +80,6 @@ public sealed class SettingPlanTests
     private static PlacementGoal Other(PlacementGoal goal) => goal == Two ? Majority : Two;
 
     private static Configuration Of(string voters, PlacementGoal goal) =>
-        Clusters.Of(voters.Length, 0, goal, [.. voters.Select(place => $"{char.ToLowerInvariant(place)}")]) with
+        Configurations.Of(voters.Length, 0, goal, [.. voters.Select(place => $"{char.ToLowerInvariant(place)}")]) with
         { };
 }

@@ -26,7 +26,7 @@ internal sealed class Damage(string directory)
     {
         byte[] bytes = File.ReadAllBytes(path);
         using FileStream file = File.OpenWrite(path);
-        foreach (int at in keys.Select(key => bytes.AsSpan().IndexOf(Fleet.ValueOf(key))).Where(at => at >= 0))
+        foreach (int at in keys.Select(key => bytes.AsSpan().IndexOf(AuditedClients.ValueOf(key))).Where(at => at >= 0))
         {
             file.Position = at + 50;
             file.WriteByte((byte)(bytes[at + 50] ^ 4));

@@ -5,7 +5,7 @@ using Loom.TestSupport;
 namespace Loom.Scenarios.Drills;
 
 /// <summary>
-/// Draws one disaster or two, and tells the fleet which writes have no copy afterwards. The seed chooses the first kind in
+/// Draws one disaster or two, and tells the clients which writes have no copy afterwards. The seed chooses the first kind in
 /// turn, so a few seeds have them all. Members that are down afterwards are the operator's to start.
 /// </summary>
 internal sealed class Disasters(Site site, int seed)
@@ -27,8 +27,8 @@ internal sealed class Disasters(Site site, int seed)
     /// <summary>In half of the drills the logs have lost their first entries, so they cannot rebuild a state.</summary>
     public async Task PrepareAsync()
     {
-        await site.Fleet.StartAsync(random.Next(2) == 0 ? 300 : 10_000);
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.StartAsync(random.Next(2) == 0 ? 300 : 10_000);
+        await site.Clients.UntilWritesAsync(20);
         await Wait.UntilAsync(() =>
             Directory.Exists(site.Backups)
             && Directory
@@ -143,7 +143,7 @@ internal sealed class Disasters(Site site, int seed)
         site.Note($"DISASTER: the disks of {Names(victims)} are lost");
         if (count > 1)
         {
-            site.Fleet.Excuse(kept, observed);
+            site.Clients.Excuse(kept, observed);
         }
     }
 
@@ -154,7 +154,7 @@ internal sealed class Disasters(Site site, int seed)
         string old = victims[0].DataDirectory + ".old";
         await LoseDisksAsync(victims, keepsFirstAs: old);
         await new Operator(site).WorkAsync();
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.UntilWritesAsync(20);
         victims[0].Kill();
         victims[0].DataDirectory = old;
         site.Note($"DISASTER: {victims[0].Name} is back with the disk of the old cluster");
@@ -173,7 +173,7 @@ internal sealed class Disasters(Site site, int seed)
         await StopAsync(victims);
         Array.ForEach(victims, victim => Copy(victim.DataDirectory, victim.DataDirectory + ".snapshot"));
         await RestartAsync(victims);
-        await site.Fleet.UntilWritesAsync(random.Next(20, 100));
+        await site.Clients.UntilWritesAsync(random.Next(20, 100));
         long observed = await ObserverRevisionAsync();
         await StopAsync(victims);
         foreach (MemberProcess victim in victims)
@@ -185,7 +185,7 @@ internal sealed class Disasters(Site site, int seed)
         site.Note($"DISASTER: {Names(victims)} went back to snapshots of their disks");
         if (count == 3)
         {
-            site.Fleet.Excuse(held, observed);
+            site.Clients.Excuse(held, observed);
             return;
         }
 
@@ -196,7 +196,7 @@ internal sealed class Disasters(Site site, int seed)
     {
         MemberProcess[] victims = [.. holders.OrderBy(_ => random.Next()).Take(random.Next(1, 4))];
         await StopAsync(victims);
-        int[] written = site.Fleet.WrittenBy(held);
+        int[] written = site.Clients.WrittenBy(held);
         int[] keys = [.. random.GetItems(written[..30], 5).Union(random.GetItems(written, 25))];
         bool hitsHints = random.Next(4) == 0;
         Dictionary<MemberProcess, Damage> damage = victims.ToDictionary(
@@ -221,13 +221,13 @@ internal sealed class Disasters(Site site, int seed)
         )
         {
             Array.ForEach(victims, victim => damage[victim].Flip(lost, inLog: false));
-            site.Fleet.MayBeCalledLost(lost);
+            site.Clients.MayBeCalledLost(lost);
 
             // After another disaster, the observer may have the only copy of other keys.
-            if (!site.Fleet.HasLosses && random.Next(2) == 0)
+            if (!site.Clients.HasLosses && random.Next(2) == 0)
             {
                 site.StartObserver();
-                site.Fleet.ExcuseKey(lost);
+                site.Clients.ExcuseKey(lost);
                 site.Note("DISASTER: the observer has lost its copy");
             }
         }
@@ -248,7 +248,7 @@ internal sealed class Disasters(Site site, int seed)
                 .Concat(victim.Environment?.Where(one => one.Key == FeatureLevel.InventingVariable) ?? [])
         );
         await RestartAsync([victim]);
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.UntilWritesAsync(20);
         site.Note($"DISASTER: the date of {victim.Name} is off by {offset}");
     }
 
@@ -264,7 +264,7 @@ internal sealed class Disasters(Site site, int seed)
             member.Environment = old;
         }
 
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.UntilWritesAsync(20);
         Array.ForEach(upgraded, member => member.Kill());
         site.Note($"DISASTER: the upgrade of {Names(upgraded)} has failed");
     }

@@ -5,7 +5,7 @@ using NUnit.Framework;
 namespace Loom.Scenarios.Drills;
 
 /// <summary>
-/// Disasters on real processes, with a fleet under load. An <see cref="Operator"/> does only what Loom advises, until the
+/// Disasters on real processes, with two clients under load. An <see cref="Operator"/> does only what Loom advises, until the
 /// doctor is content. Then all is audited. LOOM_DRILLS=FIRST-LAST runs other seeds.
 /// </summary>
 [Parallelizable(ParallelScope.Children)]
@@ -34,13 +34,13 @@ public sealed class DrillTests
             await using ProbeAudit probes = new(site.Cluster);
             await disasters.StrikeAsync();
             await new Operator(site).WorkAsync();
-            await site.Fleet.AuditWritesAsync(site.Cluster, withObserver: false);
+            await site.Clients.AuditWritesAsync(site.Cluster, withObserver: false);
 
             // No member can know of an observer before it has dialed. A write through it shows that it has.
-            await site.Fleet.UntilWritesAsync();
+            await site.Clients.UntilWritesAsync();
             await new Operator(site).WorkAsync();
-            await site.Fleet.AuditWritesAsync(site.Cluster, withObserver: true);
-            await site.Fleet.AuditWatchesAsync();
+            await site.Clients.AuditWritesAsync(site.Cluster, withObserver: true);
+            await site.Clients.AuditWatchesAsync();
             Assert.That(probes.Lies, Is.Empty);
         }
         catch (Exception e) when (e is not IgnoreException)

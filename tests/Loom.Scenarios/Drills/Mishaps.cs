@@ -24,7 +24,7 @@ internal sealed partial class Mishaps(Site site, Random random)
             cluster.Endpoints()
         );
         site.Note("DISASTER: all keys are deleted");
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.UntilWritesAsync(20);
         site.Undo = Undo().Match(run.Error).Value.Split(' ');
     }
 
@@ -38,7 +38,9 @@ internal sealed partial class Mishaps(Site site, Random random)
         foreach (int key in Enumerable.Range(0, 100))
         {
             await (
-                key % 5 == 0 ? client.DeleteAsync(Fleet.KeyOf(key)) : (Task)client.PutAsync(Fleet.KeyOf(key), "garbage")
+                key % 5 == 0
+                    ? client.DeleteAsync(AuditedClients.KeyOf(key))
+                    : (Task)client.PutAsync(AuditedClients.KeyOf(key), "garbage")
             );
         }
 
@@ -72,19 +74,19 @@ internal sealed partial class Mishaps(Site site, Random random)
         victim.Disk!.Delay(TimeSpan.FromSeconds(15));
         site.Note($"DISASTER: the disk of {victim.Name} stalls");
         await victim.UntilProbeSaysAsync("The disk of this member");
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.UntilWritesAsync(20);
     }
 
     public async Task SlowDisksAsync()
     {
         MemberProcess leader = await cluster.LeaderAsync();
         cluster.Members.ToList().ForEach(member => member.Disk!.Delay(TimeSpan.FromMilliseconds(1100)));
-        await site.Fleet.UntilWritesAsync(4);
+        await site.Clients.UntilWritesAsync(4);
         leader.Pause();
         await Task.Delay(400);
         leader.Resume();
         site.Note($"DISASTER: all disks are slow, and {leader.Name} has paused");
-        await site.Fleet.UntilWritesAsync(4);
+        await site.Clients.UntilWritesAsync(4);
         cluster.Members.ToList().ForEach(member => member.Disk!.Mend());
     }
 
@@ -96,7 +98,7 @@ internal sealed partial class Mishaps(Site site, Random random)
         cluster.Members.Except([victim]).ToList().ForEach(member => site.Relays![member].DropLargePacketsOf(id));
         site.Note($"DISASTER: the way from {victim.Name} drops large packets");
         await Wait.UntilAsync(() => victim.ProbeAsync(), probe => !probe.IsGreen);
-        await site.Fleet.UntilWritesAsync(20);
+        await site.Clients.UntilWritesAsync(20);
     }
 
     [GeneratedRegex(@"(?<=loom )revert .*--until-rev \d+")]

@@ -162,7 +162,7 @@ internal sealed partial class Operator(Site site)
     {
         foreach (string key in Key().Matches(finding.Seen).Select(match => match.Value))
         {
-            Assert.That(site.Fleet.IsExcused(key), $"The doctor calls {key} lost, and a member has a copy.");
+            Assert.That(site.Clients.IsExcused(key), $"The doctor calls {key} lost, and a member has a copy.");
             CommandRun? copy = Names(finding, "loom get KEY --endpoints OBSERVER")
                 ? await site.RunAsync("get", key, "-o", "plain", "--timeout", "60s", "--endpoints", site.ObserverUrl)
                 : null;
@@ -199,7 +199,7 @@ internal sealed partial class Operator(Site site)
             ["--exit-with-stdin", "--data-dir", copy, "--listen-client-urls", url]
         );
         await node.WaitUntilReadyAsync();
-        await site.Fleet.WriteBackAsync(url);
+        await site.Clients.WriteBackAsync(url);
         File.Delete(file);
     }
 

@@ -25,7 +25,7 @@ internal sealed class Site : IAsyncDisposable
                 .ForEach(member => member.Disk = new(Path.Combine(Cluster.Root, member.Name + ".rules")));
         }
 
-        Fleet = new([.. Cluster.Members.Select(member => member.ClientUrl)], ObserverUrl);
+        Clients = new([.. Cluster.Members.Select(member => member.ClientUrl)], ObserverUrl);
     }
 
     public ProcessCluster Cluster { get; } = Clusters.NewThree(null);
@@ -34,7 +34,7 @@ internal sealed class Site : IAsyncDisposable
 
     public string ObserverUrl { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
-    public Fleet Fleet { get; }
+    public AuditedClients Clients { get; }
 
     public PeerRelays? Relays { get; }
 
@@ -87,7 +87,7 @@ internal sealed class Site : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Fleet.DisposeAsync();
+        await Clients.DisposeAsync();
         Observer.Dispose();
         Cluster.Dispose();
         Relays?.Dispose();

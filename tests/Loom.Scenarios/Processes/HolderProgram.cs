@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Loom.Scenarios.Transactions;
+using Loom.Store.Options;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
 
@@ -21,19 +23,13 @@ internal static class HolderProgram
             return await TransactionProgram.RunAsync(member, data, peers);
         }
 
-        if (arguments is not ["holder", string name, string directory, string ports, string seconds, string fenced])
+        if (arguments is not ["holder", string name, string directory, string members, string seconds, string fenced])
         {
             await Console.Error.WriteLineAsync("This is a test program: dotnet test tests/Loom.Scenarios.");
             return 2;
         }
 
-        await using LoomStore store = await LoomStore.OpenAsync(
-            Options(
-                name,
-                directory,
-                [.. ports.Split(',').Select(port => int.Parse(port, CultureInfo.InvariantCulture))]
-            )
-        );
+        await using LoomStore store = await OpenAsync(name, directory, members);
         using CancellationTokenSource stop = new();
         Task holding = HoldAsync(
             store,
@@ -56,21 +52,38 @@ internal static class HolderProgram
         return 0;
     }
 
-    /// <summary>Three voters, and an observer in the test's own process.</summary>
-    public static LoomOptions Options(string name, string directory, int[] ports) =>
-        new()
-        {
-            Name = name,
-            DataDirectory = directory,
-            InitialCluster =
-            [
-                .. ports[..^1]
-                    .Select((port, i) => new InitialMember($"holder{i}", $"dc{i}", MemberRole.Voter, [Url(port)])),
-                new InitialMember("observer", "dc0", MemberRole.Standby, [Url(ports[^1])]),
-            ],
-        };
+    /// <summary>Creates a cluster of three voters, which run this program, and a standby for the test's own process.</summary>
+    public static ProcessCluster NewCluster() =>
+        new(["holder0@dc0", "holder1@dc1", "holder2@dc2", "observer@dc0/standby"]);
 
-    private static string Url(int port) => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{port}");
+    /// <summary>Starts this program as a member, in the place of <c>loom serve</c>.</summary>
+    public static void Start(ProcessCluster cluster, MemberProcess member, string role, params string[] arguments) =>
+        member.Start(
+            "dotnet",
+            [
+                typeof(HolderProgram).Assembly.Location,
+                role,
+                member.Name,
+                member.DataDirectory,
+                cluster.InitialCluster,
+                .. arguments,
+            ]
+        );
+
+    /// <summary>Opens the standby in the test's own process.</summary>
+    public static Task<LoomStore> OpenStandbyAsync(ProcessCluster cluster) =>
+        OpenAsync("observer", cluster["observer"].DataDirectory, cluster.InitialCluster);
+
+    /// <summary>Opens a member. The list of members has the format of <c>--initial-cluster</c>.</summary>
+    public static Task<LoomStore> OpenAsync(string name, string directory, string members) =>
+        LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                Name = name,
+                DataDirectory = directory,
+                InitialCluster = InitialClusterText.Parse(nameof(members), members),
+            }
+        );
 
     private static async Task HoldAsync(
         LoomStore store,

@@ -13,29 +13,24 @@ namespace Loom.Scenarios.Transactions;
 [Category(Tier.Slow)]
 public sealed class SerializabilityTests
 {
-    private WatchedProcess[] processes = [];
-    private string directory = null!;
-    private int[] ports = null!;
+    private ProcessCluster cluster = null!;
+    private MemberProcess[] processes = [];
     private LoomStore observer = null!;
 
     [OneTimeSetUp]
     public async Task StartAsync()
     {
-        directory = Directory.CreateTempSubdirectory("loom-transactions-").FullName;
-        ports = FreePorts.Take(4);
-        processes = [new(), new(), new()];
+        cluster = HolderProgram.NewCluster();
+        processes = [.. cluster.Members.Where(member => !member.IsStandby)];
         Array.ForEach([0, 1, 2], Start);
-        observer = await LoomStore.OpenAsync(
-            HolderProgram.Options("observer", Path.Combine(directory, "observer"), ports)
-        );
+        observer = await HolderProgram.OpenStandbyAsync(cluster);
     }
 
     [OneTimeTearDown]
     public async Task StopAsync()
     {
         await observer.DisposeAsync();
-        Array.ForEach(processes, process => process.Dispose());
-        Directory.Delete(directory, recursive: true);
+        cluster.Dispose();
     }
 
     [Test]
@@ -74,16 +69,7 @@ public sealed class SerializabilityTests
     private static IEnumerable<string> LinesOf(WatchedProcess process, string map) =>
         process.Lines.Where(line => line.StartsWith(map + " {", StringComparison.Ordinal) && line.EndsWith('}'));
 
-    private void Start(int number) =>
-        processes[number]
-            .Start(
-                "dotnet",
-                typeof(TransactionProgram).Assembly.Location,
-                TransactionProgram.Role,
-                $"holder{number}",
-                Path.Combine(directory, $"{number}"),
-                string.Join(',', ports)
-            );
+    private void Start(int number) => HolderProgram.Start(cluster, processes[number], TransactionProgram.Role);
 
     private int Leader()
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Loom.Scenarios.Processes;
 
 namespace Loom.Scenarios.Transactions;
@@ -11,10 +10,9 @@ internal static class TransactionProgram
 {
     public const string Role = "transactions";
 
-    public static async Task<int> RunAsync(string name, string directory, string ports)
+    public static async Task<int> RunAsync(string name, string directory, string members)
     {
-        int[] numbers = [.. ports.Split(',').Select(port => int.Parse(port, CultureInfo.InvariantCulture))];
-        await using LoomStore store = await LoomStore.OpenAsync(HolderProgram.Options(name, directory, numbers));
+        await using LoomStore store = await HolderProgram.OpenAsync(name, directory, members);
         while (await Console.In.ReadLineAsync() is { } line && line.Split(' ') is ["run", string map, string seeded])
         {
             using CancellationTokenSource stop = new();

@@ -191,13 +191,13 @@ internal sealed class CertsCommandTests
     {
         await SucceedAsync("init east1=127.0.0.1 west1=127.0.0.1 south1=127.0.0.1");
         await SucceedAsync("add-client ann");
-        await using ServedCluster cluster = new(clientTls: true, peerTls: true);
-        for (int i = 0; i < ServedCluster.Count; i++)
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: true, peerTls: true);
+        for (int i = 0; i < cluster.Count; i++)
         {
-            cluster.Start(i, "--certs", At(ServedCluster.Name(i)));
+            cluster.Start(i, "--certs", At(cluster.Names[i]));
         }
 
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         string[] enable = ["auth", "enable", "--no-password"];
         await UntilAsync(["--certs", At("ann"), .. enable], "would lock you out");
         await UntilAsync(["--certs", At("root"), .. enable], "authentication is enabled");
@@ -235,13 +235,13 @@ internal sealed class CertsCommandTests
     public async Task A_rotation_shuts_a_leaked_key_out_and_each_step_works_with_the_one_before()
     {
         await SucceedAsync("init east1=127.0.0.1 west1=127.0.0.1 south1=127.0.0.1");
-        await using ServedCluster cluster = new(clientTls: true, peerTls: true);
-        for (int i = 0; i < ServedCluster.Count; i++)
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: true, peerTls: true);
+        for (int i = 0; i < cluster.Count; i++)
         {
-            cluster.Start(i, "--certs", At(ServedCluster.Name(i)));
+            cluster.Start(i, "--certs", At(cluster.Names[i]));
         }
 
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         string leaked = Keep("root", "leaked");
         string leakedPeer = Keep("east1", "leaked-member");
         Assert.That((await CertsAsync("rotate issue")).Error, Does.Contain("first run: loom certs rotate trust"));

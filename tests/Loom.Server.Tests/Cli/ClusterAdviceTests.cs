@@ -15,13 +15,8 @@ internal sealed class ClusterAdviceTests
     public async Task Members_that_are_missing_or_hold_other_data()
     {
         Interop.Require("etcdctl");
-        await using ServedCluster cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i);
-        }
-
-        await cluster.ReadyAsync();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
+        await cluster.StartAllAsync();
         await PutAsync();
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
@@ -36,13 +31,13 @@ internal sealed class ClusterAdviceTests
         CommandRun status = await LoomAsync("status");
         Assert.That(
             status.Output,
-            Does.Match($"{ServedCluster.Name(1)}.*no response").And.Match($"{ServedCluster.Name(2)}.*no response")
+            Does.Match($"{cluster.Names[1]}.*no response").And.Match($"{cluster.Names[2]}.*no response")
         );
         cluster.Start(1);
         await PutAsync();
         CommandRun compared = await LoomAsync("doctor", "--hashes");
         Assert.That(compared.Code, Is.EqualTo(ExitCode.Warning), compared.Output);
-        Assert.That(compared.Output, Does.Match($"{ServedCluster.Name(2)}.*cannot be reached"));
+        Assert.That(compared.Output, Does.Match($"{cluster.Names[2]}.*cannot be reached"));
 
         // "Delete the data directory of a wrong member and start it again": here while writes are stopped.
         Assert.That(
@@ -51,7 +46,7 @@ internal sealed class ClusterAdviceTests
                 .And.Contain("loom doctor --hashes")
         );
         cluster.Start(2);
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         Interop.Run(
             "curl",
             [
@@ -63,12 +58,12 @@ internal sealed class ClusterAdviceTests
         );
         Assert.That((await LoomAsync("put", "a", "2")).Error, Does.Contain("LOOM1024"));
         await cluster.StopAsync(2);
-        Directory.Delete(cluster.At(ServedCluster.Name(2)), recursive: true);
+        Directory.Delete(cluster.DirectoryOf(cluster.Names[2]), recursive: true);
         cluster.Start(2);
         await Wait.UntilAsync(
             () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(2), "get", "a", "--consistency", "s"),
             run => run.Output == "a\t1\n",
-            _ => cluster.Errors
+            _ => cluster.Errors()
         );
         string[] hashes = Interop
             .Run("etcdctl", ["--endpoints", cluster.Endpoint(0), "endpoint", "hashkv", "--cluster"])
@@ -80,7 +75,8 @@ internal sealed class ClusterAdviceTests
 
         Task<CommandRun> LoomAsync(params string[] arguments) =>
             CommandRun.OfAsync(["--endpoints", cluster.Endpoint(0), .. arguments]);
-        Task PutAsync() => Wait.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, _ => cluster.Errors);
+        Task PutAsync() =>
+            Wait.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, _ => cluster.Errors());
     }
 
     // A client with little time left before the member's response, and then its outcome was unknown.
@@ -88,14 +84,14 @@ internal sealed class ClusterAdviceTests
     [Category(Tier.Slow)]
     public async Task A_write_before_the_cluster_has_formed_was_not_applied_whatever_time_it_has()
     {
-        await using ServedCluster cluster = new();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
         cluster.Start(0);
 
         // The first calls of a process that has just started take longer than that on a busy machine.
         CommandRun write = await Wait.UntilAsync(
             () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "put", "a", "1", "--timeout", "1s"),
             run => run.Code == ExitCode.NoQuorum,
-            _ => cluster.Errors
+            _ => cluster.Errors()
         );
         Assert.That(
             write.Error,
@@ -110,17 +106,12 @@ internal sealed class ClusterAdviceTests
     [Category(Tier.Slow)]
     public async Task The_status_of_an_emptied_voter_says_why_no_cluster_forms()
     {
-        await using ServedCluster cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i);
-        }
-
-        await cluster.ReadyAsync();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
+        await cluster.StartAllAsync();
         for (int i = 0; i < 2; i++)
         {
             await cluster.StopAsync(i);
-            Directory.Delete(cluster.At(ServedCluster.Name(i)), recursive: true);
+            Directory.Delete(cluster.DirectoryOf(cluster.Names[i]), recursive: true);
         }
 
         cluster.Start(0);
@@ -128,11 +119,8 @@ internal sealed class ClusterAdviceTests
         CommandRun status = await Wait.UntilAsync(
             () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "status"),
             run =>
-                run.Output.Contains(
-                    $"loom recover on the directory of {ServedCluster.Name(2)}",
-                    StringComparison.Ordinal
-                ),
-            _ => cluster.Errors
+                run.Output.Contains($"loom recover on the directory of {cluster.Names[2]}", StringComparison.Ordinal),
+            _ => cluster.Errors()
         );
         Assert.That(status.Output, Does.Not.Contain("It forms once"));
         Assert.That(status.Code, Is.EqualTo(ExitCode.NoQuorum));

@@ -15,18 +15,13 @@ internal sealed partial class LeasedPrefixesTests
 {
     private const int South = 2;
 
-    private ServedCluster cluster = null!;
+    private InProcessCluster<ServeRun> cluster = null!;
 
     [SetUp]
     public async Task StartAsync()
     {
-        cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i, "--election-timeout", "3s", "--read-lease-prefixes", "flags/,config/");
-        }
-
-        await cluster.ReadyAsync();
+        cluster = ServeKind.NewThree();
+        await cluster.StartAllWithAsync("--election-timeout", "3s", "--read-lease-prefixes", "flags/,config/");
     }
 
     [TearDown]

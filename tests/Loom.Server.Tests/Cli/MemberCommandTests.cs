@@ -16,18 +16,13 @@ internal sealed class MemberCommandTests
         "--peer-urls",
         "http://127.0.0.1:1",
     ];
-    private ServedCluster cluster = null!;
+    private InProcessCluster<ServeRun> cluster = null!;
 
     [OneTimeSetUp]
     public async Task StartAsync()
     {
-        cluster = new ServedCluster();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i);
-        }
-
-        await cluster.ReadyAsync();
+        cluster = ServeKind.NewThree();
+        await cluster.StartAllAsync();
     }
 
     [OneTimeTearDown]

@@ -13,19 +13,19 @@ internal sealed class ReadLeaseViewTests
 {
     private const int South = 2;
 
-    private ServedCluster cluster = null!;
+    private InProcessCluster<ServeRun> cluster = null!;
 
     [SetUp]
     public async Task StartAsync()
     {
-        cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
+        cluster = ServeKind.NewThree();
+        for (int i = 0; i < cluster.Count; i++)
         {
             string delays = i == South ? "east=200,west=200" : "south=200";
             cluster.Start(i, "--election-timeout", "3s", "--read-leases", "--test-peer-delay", delays);
         }
 
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
     }
 
     [TearDown]

@@ -15,26 +15,19 @@ internal sealed class StatusCommandTests
     [Test]
     public async Task An_embedded_member_is_not_taken_for_a_dead_one()
     {
-        await using ServedCluster cluster = new();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
         cluster.Start(0);
         cluster.Start(1);
-        string[] datacenters = ["east", "west", "south"];
         LoomStore embedded = await LoomStore.OpenAsync(
             new LoomOptions
             {
-                Name = ServedCluster.Name(2),
+                Name = cluster.Names[2],
                 DataDirectory = cluster.At("embedded"),
                 ClusterToken = "loom-cluster",
-                InitialCluster =
-                [
-                    .. datacenters.Select(
-                        (datacenter, i) =>
-                            new InitialMember(ServedCluster.Name(i), datacenter, MemberRole.Voter, [cluster.PeerUrl(i)])
-                    ),
-                ],
+                InitialCluster = cluster.Layout.Members,
             }
         );
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         await embedded.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         (string role, int losses) = await StatusAsync(cluster, status => status.Losses > 0);
         Assert.That((role, losses), Is.EqualTo(("voter, no client port", 1)).Or.EqualTo(("leader", 1)));
@@ -49,11 +42,11 @@ internal sealed class StatusCommandTests
     [Test]
     public async Task Any_member_finds_out_what_the_leader_does_about_lost_voters()
     {
-        await using ServedCluster cluster = new();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
         cluster.Start(0);
         cluster.Start(1);
         cluster.Start(2);
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         for (int member = 0; member < 3; member++)
         {
             // A leader looks around a moment after it was elected.
@@ -79,7 +72,7 @@ internal sealed class StatusCommandTests
     }
 
     private static async Task<(string Role, int Losses)> StatusAsync(
-        ServedCluster cluster,
+        InProcessCluster<ServeRun> cluster,
         Func<(string Role, int Losses), bool> isSo
     )
     {
@@ -91,7 +84,7 @@ internal sealed class StatusCommandTests
             JsonElement member = json
                 .RootElement.GetProperty("members")
                 .EnumerateArray()
-                .Single(m => m.GetProperty("name").GetString() == ServedCluster.Name(2));
+                .Single(m => m.GetProperty("name").GetString() == cluster.Names[2]);
             status = (
                 member.GetProperty("state").GetString()!,
                 json.RootElement.GetProperty("further_voters_that_may_be_lost").GetInt32()

@@ -13,18 +13,13 @@ namespace Loom.Server.Tests.Cli;
 [Category(Tier.Slow)]
 internal sealed class WithoutQuorumTests
 {
-    private ServedCluster cluster = null!;
+    private InProcessCluster<ServeRun> cluster = null!;
 
     [SetUp]
     public async Task StartAsync()
     {
-        cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i, "--bcrypt-cost", "4", "--audit-retention-bytes", "1048576");
-        }
-
-        await cluster.ReadyAsync();
+        cluster = ServeKind.NewThree();
+        await cluster.StartAllWithAsync("--bcrypt-cost", "4", "--audit-retention-bytes", "1048576");
         await UntilAsync(0, "put a 1");
     }
 

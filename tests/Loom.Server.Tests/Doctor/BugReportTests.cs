@@ -28,7 +28,7 @@ internal sealed class BugReportTests
     {
         using CertificateFolder tls = new();
         tls.Write("peer", tls.Issuer.Issue("peer", ["127.0.0.1"], CertificateUse.Server | CertificateUse.Client));
-        await using ServedCluster cluster = new(peerTls: true);
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(peerTls: true);
         string[] flags =
         [
             .. new[] { "--peer-cert-file", tls["peer.crt"], "--peer-key-file", tls["peer.key"] },
@@ -47,7 +47,7 @@ internal sealed class BugReportTests
         cluster.Start(0, flags);
         cluster.Start(1, flags);
         await using LoomStore embedded = await LoomStore.OpenAsync(Embedded(cluster, tls));
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         string[] east = ["--endpoints", cluster.Endpoint(0)];
         string[] secrets = [Secret, File.ReadLines(tls["peer.key"]).ElementAt(1), await KeepSecretsAsync(embedded)];
 
@@ -144,9 +144,9 @@ internal sealed class BugReportTests
     }
 
     /// <summary>The first member still runs, the second has a damaged file, the third is whole.</summary>
-    private static async Task FromDirectoriesAsync(ServedCluster cluster, string[] secrets)
+    private static async Task FromDirectoriesAsync(InProcessCluster<ServeRun> cluster, string[] secrets)
     {
-        string[] directories = [.. Enumerable.Range(0, 3).Select(i => cluster.At(ServedCluster.Name(i)))];
+        string[] directories = [.. Enumerable.Range(0, 3).Select(i => cluster.DirectoryOf(cluster.Names[i]))];
         string checkpoint = Directory.GetFiles(Path.Combine(directories[1], "records"), "checkpoint-*").Max()!;
         File.WriteAllBytes(checkpoint, File.ReadAllBytes(checkpoint)[..^1]);
         string before = Fingerprint(directories[1]) + Fingerprint(directories[2]);
@@ -224,11 +224,11 @@ internal sealed class BugReportTests
         return (await store.Auth.AuthenticateAsync("root", "password-" + Secret)).Text;
     }
 
-    private static LoomOptions Embedded(ServedCluster cluster, CertificateFolder tls) =>
+    private static LoomOptions Embedded(InProcessCluster<ServeRun> cluster, CertificateFolder tls) =>
         new()
         {
-            Name = ServedCluster.Name(2),
-            DataDirectory = cluster.At(ServedCluster.Name(2)),
+            Name = cluster.Names[2],
+            DataDirectory = cluster.DirectoryOf(cluster.Names[2]),
             ClusterToken = Token,
             PasswordCost = 4,
             ElectionTimeout = TimeSpan.FromSeconds(3),
@@ -239,17 +239,7 @@ internal sealed class BugReportTests
                 KeyFile = tls["peer.key"],
                 TrustedCaFile = tls["ca.crt"],
             },
-            InitialCluster =
-            [
-                .. Enumerable
-                    .Range(0, ServedCluster.Count)
-                    .Select(i => new InitialMember(
-                        ServedCluster.Name(i),
-                        ServedCluster.Name(i)[..^1],
-                        MemberRole.Voter,
-                        [cluster.PeerUrl(i)]
-                    )),
-            ],
+            InitialCluster = cluster.Layout.Members,
         };
 
     /// <summary>The files of the archive by their names; none if the command failed. No file may hold a secret.</summary>

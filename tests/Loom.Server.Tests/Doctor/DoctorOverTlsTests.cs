@@ -37,14 +37,9 @@ internal sealed class DoctorOverTlsTests
         Interop.Require("etcdctl");
         using CertificateFolder tls = new();
         tls.Write("root", tls.Issuer.Issue("root", [], CertificateUse.Client));
-        await using ServedCluster cluster = new(clientTls: true);
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: true);
         string[] flags = ["--cert-file", tls["server.crt"], "--key-file", tls["server.key"]];
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i, [.. flags, "--client-cert-auth", "--trusted-ca-file", tls["ca.crt"]]);
-        }
-
-        await cluster.ReadyAsync();
+        await cluster.StartAllWithAsync([.. flags, "--client-cert-auth", "--trusted-ca-file", tls["ca.crt"]]);
         string[] As(string user) =>
             [
                 "--endpoints",

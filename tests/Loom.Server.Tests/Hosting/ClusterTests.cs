@@ -1,11 +1,9 @@
-using System.Globalization;
 using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli;
-using Loom.Server.Hosting;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -21,69 +19,23 @@ internal sealed class ClusterTests
     [Test]
     public async Task Any_member_takes_writes_and_serves_reads_and_status_shows_the_map()
     {
-        string directory = Directory.CreateTempSubdirectory("loom-cluster-").FullName;
-        string[] members = ["east1@east", "east2@east/standby", "west1@west", "south1@south"];
-        int[] ports = FreePorts.Take(2 * members.Length);
-        int[] peers = ports[..members.Length];
-        string[] endpoints =
-        [
-            .. ports[members.Length..].Select(port => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}")),
-        ];
-        string cluster = string.Join(
-            ',',
-            members.Select((m, i) => string.Create(CultureInfo.InvariantCulture, $"{m}=http://127.0.0.1:{peers[i]}"))
-        );
-        using CancellationTokenSource stop = new();
-        SharedText[] errors = [.. members.Select(_ => new SharedText())];
-        Task<int>[] nodes =
-        [
-            .. members.Select(
-                (m, i) =>
-                    Task.Run(() =>
-                        ServeCommand.RunAsync(
-                            [
-                                "--name",
-                                m.Split('@')[0],
-                                "--initial-cluster",
-                                cluster,
-                                "--data-dir",
-                                Path.Combine(directory, m.Split('@')[0]),
-                                "--listen-client-urls",
-                                "http://" + endpoints[i],
-                                "--log-level",
-                                "error",
-                            ],
-                            new Dictionary<string, string>(),
-                            TextWriter.Null,
-                            errors[i].Writer,
-                            StoreOpening.OpenAsync,
-                            stop.Token
-                        )
-                    )
-            ),
-        ];
-        try
-        {
-            await Wait.UntilAsync(
-                () => errors.All(e => e.Read().Contains("ready:", StringComparison.Ordinal)),
-                () => string.Join("\n", errors.Select(e => e.Read()))
-            );
-            await UseEveryMemberAsync(directory, endpoints);
-            await LookAtTheMapAsync(endpoints);
-        }
-        finally
-        {
-            await stop.CancelAsync();
-        }
+        ClusterLayout layout = new(["east1@east", "east2@east/standby", "west1@west", "south1@south"]);
+        await using InProcessCluster<ServeRun> cluster = new(layout, new ServeKind());
+        await cluster.StartAllWithAsync("--log-level", "error");
+        string[] endpoints = [.. layout.Names.Select(layout.EndpointOf)];
+        await UseEveryMemberAsync(layout.Root, endpoints);
+        await LookAtTheMapAsync(endpoints);
 
-        int[] codes = await Task.WhenAll(nodes).WaitAsync(TimeSpan.FromSeconds(60));
-        Assert.That(codes, Is.All.Zero, string.Join("\n", errors.Select(e => e.Read())));
+        IReadOnlyList<ServeRun> runs = cluster.Running;
+        ServeRun standby = cluster["east2"];
+        await cluster.StopAsync(cluster.Names);
+        int[] codes = await Task.WhenAll(runs.Select(run => run.ExitCode));
+        Assert.That(codes, Is.All.Zero, cluster.Errors());
         Assert.That(
-            errors[1].Read(),
+            standby.Error,
             Does.Contain("ready: east2 (standby in east) serves")
                 .And.Contains("4 members in 3 datacenters. You can lose any one datacenter.")
         );
-        Directory.Delete(directory, recursive: true);
     }
 
     private static async Task UseEveryMemberAsync(string directory, string[] endpoints)

@@ -20,11 +20,11 @@ internal sealed class PeerTlsClusterTests
     public async Task Certificates_from_loom_certs_init_serve_a_cluster_and_are_renewed_while_it_is_written_to()
     {
         Interop.Require("etcdctl");
-        await using ServedCluster cluster = new(clientTls: true, peerTls: true);
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: true, peerTls: true);
         CommandRun made = await MakeCertificatesAsync(cluster.At("certs"));
         Assert.That(made.Code, Is.Zero, made.Error);
         Start(cluster, "certs");
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         UseEtcdctl(cluster);
         using CancellationTokenSource stop = new();
         ConcurrentQueue<string> acknowledged = new();
@@ -34,26 +34,22 @@ internal sealed class PeerTlsClusterTests
         using Issuer next = Issuer.New("next CA of members", TimeSpan.FromDays(1));
         File.AppendAllText(cluster.At("certs/peer-ca.crt"), next.Pair.Certificate);
         await Task.Delay(1100);
-        for (int i = 0; i < ServedCluster.Count; i++)
+        for (int i = 0; i < cluster.Count; i++)
         {
             Replace(
-                next.Issue(
-                    ServedCluster.Name(i),
-                    ["127.0.0.1", "localhost"],
-                    CertificateUse.Server | CertificateUse.Client
-                ),
-                cluster.At($"certs/{ServedCluster.Name(i)}/peer")
+                next.Issue(cluster.Names[i], ["127.0.0.1", "localhost"], CertificateUse.Server | CertificateUse.Client),
+                cluster.At($"certs/{cluster.Names[i]}/peer")
             );
             await cluster.StopAsync(i);
             Start(cluster, i, "certs");
-            await cluster.ReadyAsync();
+            await cluster.WaitUntilReadyAsync();
 
             // The writer takes the members in turn, so each of them acknowledges a write after each renewal.
-            int wanted = acknowledged.Count + ServedCluster.Count + 1;
+            int wanted = acknowledged.Count + cluster.Count + 1;
             await Wait.UntilAsync(
                 () => Task.FromResult(acknowledged.Count),
                 count => count >= wanted,
-                _ => cluster.Errors
+                _ => cluster.Errors()
             );
         }
 
@@ -62,18 +58,18 @@ internal sealed class PeerTlsClusterTests
         string[] read = Ctl(cluster, 0, "get", "w/", "--prefix", "--keys-only", "--limit=0")
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.That(read, Is.SupersetOf(acknowledged), "what was acknowledged is there");
-        Assert.That(cluster.Errors, Does.Not.Contain("is not trusted"));
+        Assert.That(cluster.Errors(), Does.Not.Contain("is not trusted"));
     }
 
     [Test]
     [Category(Tier.Slow)]
     public async Task A_member_with_a_certificate_of_another_ca_stays_outside_and_status_says_why()
     {
-        await using ServedCluster cluster = new(clientTls: true, peerTls: true);
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: true, peerTls: true);
         Assert.That((await MakeCertificatesAsync(cluster.At("certs"))).Code, Is.Zero);
         Assert.That((await MakeCertificatesAsync(cluster.At("others"))).Code, Is.Zero);
         Start(cluster, "certs");
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         await cluster.StopAsync(2);
         Start(cluster, 2, "others");
         CommandRun status = await Wait.UntilAsync(
@@ -91,7 +87,7 @@ internal sealed class PeerTlsClusterTests
             run =>
                 !run.Output.Contains("has no connection with", StringComparison.Ordinal)
                 && run.Output.Contains("You can lose any one", StringComparison.Ordinal),
-            _ => cluster.Errors
+            _ => cluster.Errors()
         );
     }
 
@@ -99,13 +95,8 @@ internal sealed class PeerTlsClusterTests
     [Category(Tier.Slow)]
     public async Task Members_with_automatic_certificates_find_each_other()
     {
-        await using ServedCluster cluster = new(peerTls: true);
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i, "--peer-auto-tls");
-        }
-
-        await cluster.ReadyAsync();
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(peerTls: true);
+        await cluster.StartAllWithAsync("--peer-auto-tls");
         Assert.That((await CommandRun.OfAsync("put", "k", "v", "--endpoints", cluster.Endpoint(1))).Code, Is.Zero);
         Assert.That(
             (await CommandRun.OfAsync("get", "k", "--endpoints", cluster.Endpoint(2))).Output,
@@ -115,7 +106,7 @@ internal sealed class PeerTlsClusterTests
 
     private static Task<CommandRun> MakeCertificatesAsync(string folder)
     {
-        IEnumerable<string> members = Enumerable.Range(0, ServedCluster.Count).Select(ServedCluster.Name);
+        IEnumerable<string> members = ServeKind.ThreeNames;
         return CommandRun.OfAsync([
             "certs",
             "init",
@@ -125,26 +116,26 @@ internal sealed class PeerTlsClusterTests
         ]);
     }
 
-    private static void UseEtcdctl(ServedCluster cluster)
+    private static void UseEtcdctl(InProcessCluster<ServeRun> cluster)
     {
         Assert.That(Ctl(cluster, 0, "put", "a", "1"), Is.EqualTo("OK\n"));
 
         string list = Ctl(cluster, 1, "member", "list");
         string status = Ctl(cluster, 1, "endpoint", "status", "--cluster");
         string health = Ctl(cluster, 2, "endpoint", "health", "--cluster");
-        for (int i = 0; i < ServedCluster.Count; i++)
+        for (int i = 0; i < cluster.Count; i++)
         {
             Assert.That(status, Does.Contain($"{cluster.ClientUrl(i)}, "));
             Assert.That(health, Does.Contain($"{cluster.ClientUrl(i)} is healthy"));
             Assert.That(
                 list,
-                Does.Contain($"started, {ServedCluster.Name(i)}, {cluster.PeerUrl(i)}, {cluster.ClientUrl(i)}, false")
+                Does.Contain($"started, {cluster.Names[i]}, {cluster.PeerUrl(i)}, {cluster.ClientUrl(i)}, false")
             );
         }
     }
 
     private static async Task WriteAsync(
-        ServedCluster cluster,
+        InProcessCluster<ServeRun> cluster,
         ConcurrentQueue<string> acknowledged,
         CancellationToken stop
     )
@@ -154,7 +145,7 @@ internal sealed class PeerTlsClusterTests
             string key = string.Create(CultureInfo.InvariantCulture, $"w/{i}");
             string endpoints = string.Join(
                 ',',
-                Enumerable.Range(0, ServedCluster.Count).Select(n => cluster.Endpoint((i + n) % ServedCluster.Count))
+                Enumerable.Range(0, cluster.Count).Select(n => cluster.Endpoint((i + n) % cluster.Count))
             );
             CommandRun put = await CommandRun.OfAsync(["put", key, "v", "--endpoints", endpoints, .. Client(cluster)]);
             if (put.Code == ExitCode.Ok)
@@ -164,17 +155,17 @@ internal sealed class PeerTlsClusterTests
         }
     }
 
-    private static void Start(ServedCluster cluster, string certificates)
+    private static void Start(InProcessCluster<ServeRun> cluster, string certificates)
     {
-        for (int i = 0; i < ServedCluster.Count; i++)
+        for (int i = 0; i < cluster.Count; i++)
         {
             Start(cluster, i, certificates);
         }
     }
 
-    private static void Start(ServedCluster cluster, int i, string certificates)
+    private static void Start(InProcessCluster<ServeRun> cluster, int i, string certificates)
     {
-        string own = cluster.At($"{certificates}/{ServedCluster.Name(i)}");
+        string own = cluster.At($"{certificates}/{cluster.Names[i]}");
         cluster.Start(
             i,
             "--cert-file",
@@ -201,7 +192,7 @@ internal sealed class PeerTlsClusterTests
         PairFiles.Write(pair, path + ".crt", path + ".key");
     }
 
-    private static string[] Client(ServedCluster cluster) =>
+    private static string[] Client(InProcessCluster<ServeRun> cluster) =>
         [
             "--cacert",
             cluster.At("certs/ca.crt"),
@@ -211,6 +202,6 @@ internal sealed class PeerTlsClusterTests
             cluster.At("certs/root/client.key"),
         ];
 
-    private static string Ctl(ServedCluster cluster, int member, params string[] arguments) =>
+    private static string Ctl(InProcessCluster<ServeRun> cluster, int member, params string[] arguments) =>
         Interop.Run("etcdctl", ["--endpoints", cluster.Endpoint(member), .. Client(cluster), .. arguments]);
 }

@@ -35,12 +35,12 @@ internal sealed class TrustTests
     {
         using TcpListener cleartext = new(IPAddress.Loopback, 0);
         cleartext.Start();
-        await using ServedCluster cluster = new(clientTls: true);
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(clientTls: true);
         string[] tls = ["--cert-file", folder["server.crt"], "--key-file", folder["server.key"]];
         cluster.Start(0, tls);
         cluster.Start(1, tls);
         cluster.Start(2, [.. tls, "--advertise-client-urls", $"http://{cleartext.LocalEndpoint}"]);
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
 
         string[] client = ["--endpoints", cluster.ClientUrl(0), "--cacert", folder["ca.crt"], "--user", "root:secret"];
         await Wait.UntilAsync(
@@ -84,8 +84,8 @@ internal sealed class TrustTests
         folder.Write("south", old.Issue("south", ["127.0.0.1"], both, TimeSpan.FromMinutes(10)));
         string kept = await File.ReadAllTextAsync(folder["ca.crt"]);
         await File.WriteAllTextAsync(folder["ca.crt"], kept + old.Pair.Certificate);
-        await using ServedCluster cluster = new(peerTls: true);
-        for (int i = 0; i < ServedCluster.Count; i++)
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree(peerTls: true);
+        for (int i = 0; i < cluster.Count; i++)
         {
             string own = folder[i == 2 ? "south" : "peer"];
             cluster.Start(
@@ -99,12 +99,12 @@ internal sealed class TrustTests
             );
         }
 
-        await cluster.ReadyAsync();
+        await cluster.WaitUntilReadyAsync();
         Task<CommandRun> StatusAsync(string line) =>
             Wait.UntilAsync(
                 () => CommandRun.OfAsync("status", "--endpoints", cluster.Endpoint(0)),
                 run => run.Code == 8 && run.Output.Contains(line, StringComparison.Ordinal),
-                _ => cluster.Errors
+                _ => cluster.Errors()
             );
         string warning = $"The peer certificate in {folder["south.crt"]} expires at";
         Assert.That((await StatusAsync("south1 has a warning.")).Output, Does.Contain("south1: " + warning));

@@ -172,7 +172,7 @@ internal sealed class AuditFeedTests : AuditFixture
     [Category(Tier.Slow)]
     public async Task All_members_have_one_feed_and_a_snapshot_leaves_a_gap_that_another_member_fills()
     {
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(Root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
             (options.AuditRetentionBytes, options.SnapshotCount, options.SnapshotCatchUpEntries) = (64 << 20, 20, 0)
         );
         await PutAsync(cluster[0], "a");
@@ -197,7 +197,7 @@ internal sealed class AuditFeedTests : AuditFixture
 
         AuditQuery rest = new() { AfterCursor = (await ReadAsync(cluster[2]))[^1].Cursor, KeyPrefix = "" };
         await cluster.StopAsync(2);
-        Directory.Delete(Path.Combine(Root, "m2", "records"), recursive: true);
+        Directory.Delete(Path.Combine(cluster.DirectoryOf("m2"), "records"), recursive: true);
         await PutAsync(cluster[0], "missed");
         await cluster[1].ReadBarrierAsync();
         await cluster.StartAsync(2);

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Loom.Jobs;
 using Loom.Store.Backups;
-using Loom.Store.Tests.Events;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -19,7 +18,7 @@ internal sealed class LostDisksTests : BackupFolderTest
     public async Task Three_members_wait_and_then_come_back_with_data_users_leases_jobs_and_settings()
     {
         string restoreFrom = "";
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(Root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             // One voter that knows the place is enough.
             if (options.Name == "m0")
@@ -71,7 +70,7 @@ internal sealed class LostDisksTests : BackupFolderTest
     {
         RecordedLog log = new(LogLevel.Error);
         string restoreFrom = isRestored ? (await LoseAloneAsync(Options())).Path : "";
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(Root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             // Without later backups, the emptied member is restored once more.
             (options.BackupSchedule, options.BackupDirectory) = (isRestored ? "off" : "1s", Folder);
@@ -201,17 +200,17 @@ internal sealed class LostDisksTests : BackupFolderTest
         return refusal.Message;
     }
 
-    private static Task RestartAsync(ThreeMembers cluster) => AgainAsync(cluster, [0, 1, 2], _ => { });
+    private static Task RestartAsync(InProcessCluster<LoomStore> cluster) => AgainAsync(cluster, [0, 1, 2], _ => { });
 
-    private static async Task AgainAsync(ThreeMembers cluster, int[] members, Action<int> between)
+    private static async Task AgainAsync(InProcessCluster<LoomStore> cluster, int[] members, Action<int> between)
     {
         await Task.WhenAll(members.Select(cluster.StopAsync));
         Array.ForEach(members, between);
         await Task.WhenAll(members.Select(cluster.StartAsync));
     }
 
-    private Task LoseAsync(ThreeMembers cluster, params int[] members) =>
-        AgainAsync(cluster, members, member => Directory.Delete(Path.Combine(Root, $"m{member}"), recursive: true));
+    private static Task LoseAsync(InProcessCluster<LoomStore> cluster, params int[] members) =>
+        AgainAsync(cluster, members, member => Directory.Delete(cluster.DirectoryOf($"m{member}"), recursive: true));
 
     /// <summary>A store writes a key and a backup, and loses its directory.</summary>
     private async Task<LoomBackupFile> LoseAloneAsync(LoomOptions options, string value = "first")

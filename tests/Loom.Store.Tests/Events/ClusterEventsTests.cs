@@ -80,7 +80,7 @@ internal sealed class ClusterEventsTests
     public async Task One_member_tells_what_all_saw_of_a_loss_a_return_and_a_change_of_members()
     {
         RecordedLog errors = new(LogLevel.Error);
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
             options.LoggerFactory = options.Name == "m0" ? errors : null
         );
         await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m1", Datacenter: "dc1" });

@@ -87,25 +87,17 @@ internal sealed class HostStartTests
     [Category(Tier.Slow)]
     public async Task An_embedded_first_member_that_was_emptied_serves_the_data_of_its_cluster()
     {
-        InitialMember[] all =
-        [
-            .. FreePorts
-                .Take(3)
-                .Select(
-                    (port, i) => new InitialMember($"m{i}", $"m{i}", MemberRole.Voter, [$"http://127.0.0.1:{port}"])
-                ),
-        ];
-        LoomOptions Of(int i) =>
-            new()
-            {
-                Name = all[i].Name,
-                DataDirectory = Path.Combine(root, all[i].Name),
-                InitialCluster = i == 0 ? [all[0]] : all,
-                JoinOnly = i > 0,
-                RequestTimeout = TimeSpan.FromSeconds(60),
-                LoggerFactory = i == 0 ? log : null,
-            };
-        await using LoomStore first = await LoomStore.OpenAsync(Of(0));
+        ClusterLayout layout = new(["m0", "m1", "m2"]);
+        InitialMember[] all = [.. layout.Members];
+        StoreKind kind = new(options =>
+        {
+            bool isFirst = options.Name == "m0";
+            options.InitialCluster = isFirst ? [all[0]] : all;
+            options.JoinOnly = !isFirst;
+            options.LoggerFactory = isFirst ? log : null;
+        });
+        await using InProcessCluster<LoomStore> cluster = new(layout, kind);
+        LoomStore first = await cluster.StartAsync("m0");
         await first.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
         await first.Cluster.ChangeAsync(
             new([
@@ -115,8 +107,8 @@ internal sealed class HostStartTests
                     ),
             ])
         );
-        await using LoomStore second = await LoomStore.OpenAsync(Of(1));
-        await using LoomStore third = await LoomStore.OpenAsync(Of(2));
+        LoomStore second = await cluster.StartAsync("m1");
+        LoomStore third = await cluster.StartAsync("m2");
         await Wait.UntilAsync(() =>
             new[] { second, third }.All(store =>
                 store.Status is { Raft.ClusterId: not 0, Configuration.IsJoint: false, KeyCount: 1 } status
@@ -124,12 +116,12 @@ internal sealed class HostStartTests
                 && status.Raft.AppliedIndex == first.Status.Raft.LastIndex
             )
         );
-        await first.DisposeAsync();
-        await (await LoomStore.OpenAsync(Of(0))).DisposeAsync();
+        await cluster.RestartAsync("m0");
+        await cluster.StopAsync("m0");
         Assert.That(log.Text, Does.Contain("this member would form a second cluster"));
 
-        Directory.Delete(Of(0).DataDirectory, recursive: true);
-        await using LoomStore emptied = await LoomStore.OpenAsync(Of(0));
+        Directory.Delete(cluster.DirectoryOf("m0"), recursive: true);
+        LoomStore emptied = await cluster.StartAsync("m0");
         await Wait.UntilAsync(() => emptied.Status.Raft.AppliedIndex > 0);
         Assert.That(emptied.Status.Raft.ClusterId, Is.EqualTo(second.Status.Raft.ClusterId));
         await Wait.UntilAsync(() => emptied.Status.KeyCount == 1);

@@ -94,75 +94,32 @@ internal sealed class LeaderServiceTests
     [Category(Tier.Slow)]
     public async Task Work_goes_to_the_datacenter_where_it_belongs()
     {
-        string root = Directory.CreateTempSubdirectory("loom-leaders-").FullName;
-        InitialMember[] members =
-        [
-            .. FreePorts
-                .Take(3)
-                .Select(
-                    (port, i) => new InitialMember($"m{i}", $"dc{i}", MemberRole.Voter, [$"http://127.0.0.1:{port}"])
-                ),
-        ];
         Journal journal = new();
-        List<IHost> hosts = [];
-        try
+        await using InProcessCluster<IHost> hosts = new(ClusterLayout.OfVoters(3), new WorkerHostKind(journal));
+        await hosts.StartStoppedAsync();
+
+        Place preferred = PlaceOf(hosts[2]);
+        await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
+
+        // Through the quorum: this member may be the last to open its state.
+        RangeQuery first = new(KeyRange.Prefix("work/"))
         {
-            for (int i = 0; i < 3; i++)
-            {
-                hosts.Add(await HostAsync(i));
-            }
+            SortTarget = SortTarget.Create,
+            SortOrder = SortOrder.Ascend,
+            Limit = 1,
+        };
+        KeyValue leader = (
+            await hosts[0].Services.GetRequiredService<ILoomStore>().RangeAsync(first, ReadConsistency.Linearizable)
+        ).KeyValues.Single();
+        Assert.That(leader.Value.ToArray(), Is.EqualTo("m2@dc2"u8.ToArray()));
 
-            Place preferred = PlaceOf(hosts[2]);
-            await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
-
-            // Through the quorum: this member may be the last to open its state.
-            RangeQuery first = new(KeyRange.Prefix("work/"))
-            {
-                SortTarget = SortTarget.Create,
-                SortOrder = SortOrder.Ascend,
-                Limit = 1,
-            };
-            KeyValue leader = (
-                await hosts[0].Services.GetRequiredService<ILoomStore>().RangeAsync(first, ReadConsistency.Linearizable)
-            ).KeyValues.Single();
-            Assert.That(leader.Value.ToArray(), Is.EqualTo("m2@dc2"u8.ToArray()));
-
-            // Away, and back.
-            await hosts[2].StopAsync();
-            hosts[2].Dispose();
-            await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host != preferred);
-            hosts[2] = await HostAsync(2);
-            preferred = PlaceOf(hosts[2]);
-            await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
-            Assert.That(journal.MostAtOnce, Is.EqualTo(1));
-        }
-        finally
-        {
-            await Task.WhenAll(hosts.Select(host => host.StopAsync()));
-            hosts.ForEach(host => host.Dispose());
-            Directory.Delete(root, recursive: true);
-        }
-
-        async Task<IHost> HostAsync(int i)
-        {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.Services.AddSingleton(journal).AddSingleton<Place>();
-            builder
-                .Services.AddLoom(options =>
-                {
-                    options.Name = members[i].Name;
-                    options.DataDirectory = Path.Combine(root, members[i].Name);
-                    options.InitialCluster = members;
-                })
-                .AddLeaderService<Worker>("work", options =>
-                {
-                    options.PreferredDatacenter = "dc2";
-                    options.RestartDelay = TimeSpan.FromMilliseconds(50);
-                });
-            IHost host = builder.Build();
-            await host.StartAsync();
-            return host;
-        }
+        // Away, and back.
+        await hosts.StopAsync(2);
+        await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host != preferred);
+        await hosts.StartAsync(2);
+        preferred = PlaceOf(hosts[2]);
+        await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
+        Assert.That(journal.MostAtOnce, Is.EqualTo(1));
     }
 
     private static async Task<IHost> StartAsync(LoomStore store, Journal journal, Action<LoomBuilder> add)
@@ -178,6 +135,24 @@ internal sealed class LeaderServiceTests
     private static Place PlaceOf(IHost host) => host.Services.GetRequiredService<Place>();
 
     private sealed class Place;
+
+    /// <summary>Hosts with a member each, and with a worker that prefers the datacenter dc2.</summary>
+    private sealed class WorkerHostKind(Journal journal) : HostKind<IHost>
+    {
+        protected override IHost Build(ClusterLayout layout, string name)
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddSingleton(journal).AddSingleton<Place>();
+            builder
+                .Services.AddLoom(options => layout.Configure(options, name))
+                .AddLeaderService<Worker>("work", options =>
+                {
+                    options.PreferredDatacenter = "dc2";
+                    options.RestartDelay = TimeSpan.FromMilliseconds(50);
+                });
+            return builder.Build();
+        }
+    }
 
     private sealed class Journal
     {

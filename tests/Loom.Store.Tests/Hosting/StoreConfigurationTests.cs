@@ -237,53 +237,30 @@ internal sealed class StoreConfigurationTests
     [Category(Tier.Slow)]
     public async Task A_host_starts_before_its_cluster_has_formed_and_is_ready_when_its_keys_are_there()
     {
-        string directory = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
-        int[] ports = FreePorts.Take(2);
-        LoomOptions Options(string name) =>
-            new()
-            {
-                Name = name,
-                DataDirectory = Path.Combine(directory, name),
-                InitialCluster =
-                [
-                    new("a", "a", MemberRole.Voter, [$"http://127.0.0.1:{ports[0]}"]),
-                    new("b", "b", MemberRole.Voter, [$"http://127.0.0.1:{ports[1]}"]),
-                ],
-            };
-        try
-        {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-            builder
-                .Services.AddLoom(options =>
-                    (options.Name, options.DataDirectory, options.InitialCluster) = (
-                        "a",
-                        Options("a").DataDirectory,
-                        Options("a").InitialCluster
-                    )
-                )
-                .AddConfiguration(builder.Configuration, "config/");
-            using IHost host = builder.Build();
-            await host.StartAsync().WaitAsync(TimeSpan.FromSeconds(60));
-            HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
-            HealthReport before = await health.CheckHealthAsync();
-            Assert.That(
-                (before.Entries["loom-live"].Status, before.Entries["loom-ready"].Status),
-                Is.EqualTo((HealthStatus.Healthy, HealthStatus.Unhealthy))
-            );
-            Assert.That(before.Entries["loom-ready"].Description, Does.Contain("waiting to hear b"));
+        using ClusterLayout layout = new(["a", "b"]);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder
+            .Services.AddLoom(options => layout.Configure(options, "a"))
+            .AddConfiguration(builder.Configuration, "config/");
+        using IHost host = builder.Build();
+        await host.StartAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
+        HealthReport before = await health.CheckHealthAsync();
+        Assert.That(
+            (before.Entries["loom-live"].Status, before.Entries["loom-ready"].Status),
+            Is.EqualTo((HealthStatus.Healthy, HealthStatus.Unhealthy))
+        );
+        Assert.That(before.Entries["loom-ready"].Description, Does.Contain("waiting to hear b"));
 
-            await using LoomStore other = await LoomStore.OpenAsync(Options("b"));
-            await PutAsync(other, "config/Rates/Max", "7");
-            await Wait.UntilAsync(() => builder.Configuration["Rates:Max"] == "7");
-            await Wait.UntilAsync(() =>
-                health.CheckHealthAsync().GetAwaiter().GetResult().Entries["loom-ready"].Status == HealthStatus.Healthy
-            );
-            await host.StopAsync();
-        }
-        finally
-        {
-            Directory.Delete(directory, recursive: true);
-        }
+        LoomOptions second = new();
+        layout.Configure(second, "b");
+        await using LoomStore other = await LoomStore.OpenAsync(second);
+        await PutAsync(other, "config/Rates/Max", "7");
+        await Wait.UntilAsync(() => builder.Configuration["Rates:Max"] == "7");
+        await Wait.UntilAsync(() =>
+            health.CheckHealthAsync().GetAwaiter().GetResult().Entries["loom-ready"].Status == HealthStatus.Healthy
+        );
+        await host.StopAsync();
     }
 
     private static byte[] B(string text) => Encoding.UTF8.GetBytes(text);

@@ -13,26 +13,18 @@ namespace Loom.Store.Tests.Maintenance;
 internal sealed class ListedMembersTests
 {
     private static readonly string[] Names = ["n1", "n2", "n3"];
-    private string root = "";
+    private ClusterLayout layout = null!;
     private InitialMember[] three = [];
 
     [SetUp]
     public void MakeFolder()
     {
-        root = Directory.CreateTempSubdirectory("loom-listed-").FullName;
-        three =
-        [
-            .. Names.Select(name => new InitialMember(
-                name,
-                name,
-                MemberRole.Voter,
-                [$"http://127.0.0.1:{FreePorts.Take()}"]
-            )),
-        ];
+        layout = new ClusterLayout(Names);
+        three = [.. layout.Members];
     }
 
     [TearDown]
-    public void RemoveFolder() => Directory.Delete(root, recursive: true);
+    public void RemoveFolder() => layout.Dispose();
 
     /// <summary>
     /// Each server was started without its list, formed a cluster of one and took writes. Then the list is given.
@@ -41,11 +33,11 @@ internal sealed class ListedMembersTests
     [Category(Tier.Slow)]
     public async Task Members_that_began_alone_are_told_so_and_become_one_cluster_of_a_backup()
     {
-        string backup = Path.Combine(root, "backup");
+        string backup = Path.Combine(layout.Root, "backup");
         foreach (string name in Names)
         {
             await using LoomStore alone = await LoomStore.OpenAsync(
-                new LoomOptions { Name = name, DataDirectory = Path.Combine(root, name) }
+                new LoomOptions { Name = name, DataDirectory = layout.DirectoryOf(name) }
             );
             await alone.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
             if (name == "n1")
@@ -159,7 +151,7 @@ internal sealed class ListedMembersTests
         new()
         {
             Name = name,
-            DataDirectory = Path.Combine(root, prefix + name),
+            DataDirectory = layout.DirectoryOf(prefix + name),
             InitialCluster = three,
             RequestTimeout = TimeSpan.FromMinutes(1),
             ClusterToken = prefix.Length == 0 ? "loom-cluster" : prefix,

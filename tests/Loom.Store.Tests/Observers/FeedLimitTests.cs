@@ -2,7 +2,7 @@ using System.Text;
 using Loom.Raft.Transport;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Observers.FedCluster;
+using static Loom.Store.Tests.Observers.ObserverCalls;
 
 namespace Loom.Store.Tests.Observers;
 
@@ -10,13 +10,13 @@ namespace Loom.Store.Tests.Observers;
 [Category(Tier.Slow)]
 internal sealed class FeedLimitTests
 {
-    private FedCluster cluster = null!;
+    private InProcessCluster<LoomStore> cluster = null!;
     private LoomStore healthy = null!;
 
     [OneTimeSetUp]
     public async Task StartAsync()
     {
-        cluster = await FedCluster.StartAsync();
+        cluster = await StoreKind.StartThreeAsync();
         healthy = await cluster.ObserveAsync(home: 0);
     }
 
@@ -75,7 +75,7 @@ internal sealed class FeedLimitTests
         {
             try
             {
-                observer = new RawObserver(cluster.Members[0], after, largestWrite);
+                observer = new RawObserver(cluster.MemberAt(0), after, largestWrite);
                 return observer.Connection.Receive(Frame.MaxBody).Kind == first;
             }
             catch (IOException)

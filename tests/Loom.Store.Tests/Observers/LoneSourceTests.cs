@@ -1,6 +1,6 @@
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Observers.FedCluster;
+using static Loom.Store.Tests.Observers.ObserverCalls;
 
 namespace Loom.Store.Tests.Observers;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Observers.FedCluster;
+using static Loom.Store.Tests.Observers.ObserverCalls;
 
 namespace Loom.Store.Tests.Observers;
 
@@ -17,7 +17,7 @@ internal sealed class ObserverTests
     [Test]
     public async Task AnObserverCopiesTheStateReadsAndWritesAndLeavesNothing()
     {
-        await using FedCluster cluster = await FedCluster.StartAsync();
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();
         await PutAsync(cluster[0], "before");
         LoomStore observer = await cluster.ObserveAsync(home: 2);
         Assert.That(observer.Status.Raft.Term, Is.Positive, "without a term it refuses calls that require a leader");
@@ -30,7 +30,7 @@ internal sealed class ObserverTests
         Assert.That(cluster[1].Status.Configuration.Members, Has.Count.EqualTo(3));
 
         await observer.DisposeAsync();
-        Assert.That(Directory.GetFileSystemEntries(Path.Combine(cluster.Root, "observers")), Is.Empty);
+        Assert.That(Directory.GetFileSystemEntries(cluster.At("observers")), Is.Empty);
         await Wait.UntilAsync(() => cluster[2].Status.Raft.Observers == 0);
     }
 
@@ -38,7 +38,9 @@ internal sealed class ObserverTests
     [TestCase(true)]
     public async Task ALinearizableReadSeesEachWriteOfAnotherObserver(bool readLeases)
     {
-        await using FedCluster cluster = await FedCluster.StartAsync(options => options.ReadLeases = readLeases);
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
+            options.ReadLeases = readLeases
+        );
         (LoomStore writer, LoomStore reader) = (await cluster.ObserveAsync(0), await cluster.ObserveAsync(1));
         for (int i = 0; i < 200; i++)
         {
@@ -52,7 +54,7 @@ internal sealed class ObserverTests
     [Test]
     public async Task WritesApplyOnceAndAWatchMissesNoneWhileTheSourceStopsAndTheObserverComesHome()
     {
-        await using FedCluster cluster = await FedCluster.StartAsync();
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();
         LoomStore observer = await cluster.ObserveAsync(home: 1);
         Revision first = observer.Status.Revision.Next;
         int acknowledged = 0;
@@ -97,7 +99,7 @@ internal sealed class ObserverTests
     {
         string behind = $"127.0.0.1:{FreePorts.Take()}";
         using Relay relay = new(behind);
-        await using FedCluster cluster = await FedCluster.StartAsync(options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             IReadOnlyList<InitialMember> all = options.InitialCluster;
             options.InitialCluster = [all[0], all[1] with { PeerUrls = [$"http://{relay.Endpoint}"] }, all[2]];
@@ -109,7 +111,7 @@ internal sealed class ObserverTests
         await PutAsync(observer, "a");
 
         Assert.That(observer.Get(Utf8("a"))?.Version, Is.EqualTo(1));
-        Assert.That(observer.Status.Raft.Source, Is.Not.EqualTo(cluster.Members[1].Id));
+        Assert.That(observer.Status.Raft.Source, Is.Not.EqualTo(cluster.MemberAt(1).Id));
 
         relay.Thaw();
         await cluster.UntilFedByAsync(observer, 1);
@@ -118,7 +120,7 @@ internal sealed class ObserverTests
     [Test]
     public async Task ASourceThatIsCutOffHangsUpBeforeItRefusesCallsButGoesOnWithACopy()
     {
-        await using FedCluster cluster = await FedCluster.StartAsync(options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
             options.ElectionTimeout = TimeSpan.FromSeconds(10)
         );
         for (int i = 0; i < 10; i++)
@@ -127,7 +129,7 @@ internal sealed class ObserverTests
         }
 
         LoomStore observer = await cluster.ObserveAsync(home: 0);
-        using RawObserver copying = new(cluster.Members[0], after: 0, largestWrite: 1);
+        using RawObserver copying = new(cluster.MemberAt(0), after: 0, largestWrite: 1);
         _ = copying.Connection.Receive(int.MaxValue);
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
@@ -151,7 +153,7 @@ internal sealed class ObserverTests
     [Test]
     public async Task WithoutAQuorumAnObserverServesLocalReadsAndGoesOnWhenTheMembersReturn()
     {
-        await using FedCluster cluster = await FedCluster.StartAsync();
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();
         LoomStore observer = await cluster.ObserveAsync(home: 0);
         await PutAsync(observer, "before");
         await cluster.StopAsync(1);
@@ -172,8 +174,8 @@ internal sealed class ObserverTests
     [Test]
     public async Task AnObserverWithAnotherTokenGetsNoDataAndSaysWhy()
     {
-        await using FedCluster cluster = await FedCluster.StartAsync();
-        LoomStore stranger = await cluster.OpenAsync("dc0", options => options.ClusterToken = "another");
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();
+        LoomStore stranger = await cluster.OpenObserverAsync("dc0", options => options.ClusterToken = "another");
 
         await Wait.UntilAsync(() =>
             stranger.Status.Raft.Problem?.Contains("another cluster token", StringComparison.Ordinal) == true
@@ -188,8 +190,8 @@ internal sealed class ObserverTests
     [Test]
     public async Task ALowDiskOfAnObserverRaisesNoAlarmInTheCluster()
     {
-        await using FedCluster cluster = await FedCluster.StartAsync();
-        LoomStore observer = await cluster.OpenAsync("dc0", options => options.MinFreeDiskBytes = 1L << 40);
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();
+        LoomStore observer = await cluster.OpenObserverAsync("dc0", options => options.MinFreeDiskBytes = 1L << 40);
         await cluster.UntilFedByAsync(observer, 0);
         await Wait.UntilAsync(() => observer.Status.DiskFreeBytes > 0);
 

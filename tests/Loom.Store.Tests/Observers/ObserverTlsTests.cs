@@ -14,7 +14,7 @@ internal sealed class ObserverTlsTests
     public async Task OnlyACertificateForObserversOrOfAMemberIsFed()
     {
         using Authority authority = new();
-        await using FedCluster cluster = await FedCluster.StartAsync(options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             options.PeerTls = authority.Issue(options.Name, names => names.AddIpAddress(IPAddress.Loopback));
             options.InitialCluster =
@@ -28,7 +28,7 @@ internal sealed class ObserverTlsTests
             ];
         });
 
-        LoomStore client = await cluster.OpenAsync("dc0", options =>
+        LoomStore client = await cluster.OpenObserverAsync("dc0", options =>
             options.PeerTls = authority.Issue("app", names => names.AddDnsName("app.example"))
         );
         await Wait.UntilAsync(() =>
@@ -36,10 +36,10 @@ internal sealed class ObserverTlsTests
         );
         Assert.That(client.Status.Raft.AppliedIndex, Is.Zero);
 
-        LoomStore observer = await cluster.OpenAsync("dc1", options =>
+        LoomStore observer = await cluster.OpenObserverAsync("dc1", options =>
             options.PeerTls = authority.Issue("web", names => names.AddDnsName("loom-observer"))
         );
-        await FedCluster.RetryAsync(async () => await observer.PutAsync("a"u8.ToArray(), new byte[500_000]));
+        await ObserverCalls.RetryAsync(async () => await observer.PutAsync("a"u8.ToArray(), new byte[500_000]));
         Assert.That(observer.Get("a"u8.ToArray())?.Value.Length, Is.EqualTo(500_000));
 
         // Its snapshot fills the socket, and records of TLS end anywhere.
@@ -47,13 +47,13 @@ internal sealed class ObserverTlsTests
             Enumerable
                 .Range(0, 20)
                 .Select(i =>
-                    FedCluster.RetryAsync(async () => await observer.PutAsync(new[] { (byte)i }, new byte[500_000]))
+                    ObserverCalls.RetryAsync(async () => await observer.PutAsync(new[] { (byte)i }, new byte[500_000]))
                 )
         );
-        LoomStore late = await cluster.OpenAsync("dc2", options =>
+        LoomStore late = await cluster.OpenObserverAsync("dc2", options =>
             options.PeerTls = authority.Issue("late", names => names.AddDnsName("loom-observer"))
         );
-        await FedCluster.RetryAsync(async () => await late.ReadBarrierAsync());
+        await ObserverCalls.RetryAsync(async () => await late.ReadBarrierAsync());
         Assert.That(
             late.Range(new RangeQuery(KeyRange.All)).KeyValues.Sum(pair => pair.Value.Length),
             Is.EqualTo(21 * 500_000)

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Tests.Events;
 using Loom.Store.Tests.Hosting;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -115,7 +114,7 @@ public sealed class ChangeSettingTests
     [Category(Tier.Slow)]
     public async Task A_change_through_any_member_reaches_all_and_settles_what_their_options_left_open()
     {
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
             options.QuotaBytes = options.Name == "m0" ? 1 << 30 : 0
         );
         Assert.That(Find(cluster[0], "quota"), Is.EqualTo(("1GiB", false)));

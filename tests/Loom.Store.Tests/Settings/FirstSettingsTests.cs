@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Tests.Events;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -10,18 +9,12 @@ namespace Loom.Store.Tests.Settings;
 [Category(Tier.Slow)]
 public sealed class FirstSettingsTests
 {
-    private string root = "";
-
-    [SetUp]
-    public void CreateDirectory() => root = Directory.CreateTempSubdirectory("loom-settings").FullName;
-
-    [TearDown]
-    public void DeleteDirectory() => Directory.Delete(root, recursive: true);
-
     [Test]
     public async Task With_the_option_each_member_that_reads_gets_a_read_lease()
     {
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options => options.ReadLeases = true);
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
+            options.ReadLeases = true
+        );
         for (int i = 0; i < 3; i++)
         {
             LoomStore reader = cluster[i];
@@ -44,7 +37,7 @@ public sealed class FirstSettingsTests
     [Test]
     public async Task With_prefixes_in_the_options_a_holder_sees_each_write_inside_and_outside_of_them()
     {
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
             options.ReadLeasePrefixes = ["config/"]
         );
         for (int i = 0; i < 3; i++)
@@ -72,7 +65,7 @@ public sealed class FirstSettingsTests
     [Test]
     public async Task The_cluster_takes_only_the_values_on_which_all_members_agree()
     {
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             options.QuotaBytes = 1 << 30;
             options.ReadLeases = options.Name != "m1";

@@ -106,48 +106,38 @@ internal sealed class AuthRestartTests
     [Category(Tier.Slow)]
     public async Task All_members_know_a_token_at_once_and_what_was_taken_away_is_gone_on_all()
     {
-        LoomStore[] stores = await OpenThreeAsync(TimeSpan.FromMinutes(5));
-        try
+        await using InProcessCluster<LoomStore> cluster = await OpenThreeAsync(TimeSpan.FromMinutes(5));
+        await FillAsync(cluster[0]);
+        for (int round = 0; round < 12; round++)
         {
-            await FillAsync(stores[0]);
-            for (int round = 0; round < 12; round++)
-            {
-                LoomStore here = stores[round % 3],
-                    there = stores[(round + 1) % 3],
-                    third = stores[(round + 2) % 3];
-                ILoomStore ann = there.As(
-                    LoomIdentity.FromToken((await here.Auth.AuthenticateAsync("ann", Password)).Text)
-                );
-                await ann.PutAsync(B("a/1"), B("v"));
-                await ann.GetAsync(B("a/1"), ReadConsistency.Local);
-                await here.Auth.RevokeRoleAsync("ann", "r");
-                await DeniedAsync(() => ann.PutAsync(B("a/1"), B("w")), LoomErrorCode.PermissionDenied);
-                await DeniedAsync(
-                    () => ann.GetAsync(B("a/1"), ReadConsistency.Linearizable),
-                    LoomErrorCode.PermissionDenied
-                );
-                await third.Auth.GrantRoleAsync("ann", "r");
-                await ann.PutAsync(B("a/1"), B("x"));
-                Assert.That(
-                    (await ann.GetAsync(B("a/1"), ReadConsistency.Linearizable))!.Value.ToArray(),
-                    Is.EqualTo(B("x"))
-                );
-            }
-
-            // One may be an entry ahead for a moment.
+            LoomStore here = cluster[round % 3],
+                there = cluster[(round + 1) % 3],
+                third = cluster[(round + 2) % 3];
+            ILoomStore ann = there.As(
+                LoomIdentity.FromToken((await here.Auth.AuthenticateAsync("ann", Password)).Text)
+            );
+            await ann.PutAsync(B("a/1"), B("v"));
+            await ann.GetAsync(B("a/1"), ReadConsistency.Local);
+            await here.Auth.RevokeRoleAsync("ann", "r");
+            await DeniedAsync(() => ann.PutAsync(B("a/1"), B("w")), LoomErrorCode.PermissionDenied);
+            await DeniedAsync(
+                () => ann.GetAsync(B("a/1"), ReadConsistency.Linearizable),
+                LoomErrorCode.PermissionDenied
+            );
+            await third.Auth.GrantRoleAsync("ann", "r");
+            await ann.PutAsync(B("a/1"), B("x"));
             Assert.That(
-                () => stores.Select(store => store.Status.Raft.ApplyHash).Distinct().Count(),
-                Is.EqualTo(1).After(60_000, 10),
-                "the same state on all"
+                (await ann.GetAsync(B("a/1"), ReadConsistency.Linearizable))!.Value.ToArray(),
+                Is.EqualTo(B("x"))
             );
         }
-        finally
-        {
-            foreach (LoomStore store in stores)
-            {
-                await store.DisposeAsync();
-            }
-        }
+
+        // One may be an entry ahead for a moment.
+        Assert.That(
+            () => cluster.Running.Select(store => store.Status.Raft.ApplyHash).Distinct().Count(),
+            Is.EqualTo(1).After(60_000, 10),
+            "the same state on all"
+        );
     }
 
     /// <summary>
@@ -158,30 +148,20 @@ internal sealed class AuthRestartTests
     [Category(Tier.Slow)]
     public async Task A_token_in_use_on_one_member_lives_on_all()
     {
-        LoomStore[] stores = await OpenThreeAsync(TimeSpan.FromSeconds(4));
-        try
+        await using InProcessCluster<LoomStore> cluster = await OpenThreeAsync(TimeSpan.FromSeconds(4));
+        await FillAsync(cluster[0]);
+        LoomIdentity ann = LoomIdentity.FromToken((await cluster[0].Auth.AuthenticateAsync("ann", Password)).Text);
+        for (long began = Environment.TickCount64; Environment.TickCount64 - began < 10_000; await Task.Delay(100))
         {
-            await FillAsync(stores[0]);
-            LoomIdentity ann = LoomIdentity.FromToken((await stores[0].Auth.AuthenticateAsync("ann", Password)).Text);
-            for (long began = Environment.TickCount64; Environment.TickCount64 - began < 10_000; await Task.Delay(100))
-            {
-                await stores[0].As(ann).GetAsync(B("a/1"), ReadConsistency.Local);
-            }
-
-            await stores[1].As(ann).PutAsync(B("a/1"), B("v"));
-            await stores[2].As(ann).GetAsync(B("a/1"), ReadConsistency.Linearizable);
-            await Task.Delay(TimeSpan.FromSeconds(10));
-            foreach (LoomStore store in stores)
-            {
-                await DeniedAsync(() => store.As(ann).PutAsync(B("a/1"), B("v")), LoomErrorCode.InvalidToken);
-            }
+            await cluster[0].As(ann).GetAsync(B("a/1"), ReadConsistency.Local);
         }
-        finally
+
+        await cluster[1].As(ann).PutAsync(B("a/1"), B("v"));
+        await cluster[2].As(ann).GetAsync(B("a/1"), ReadConsistency.Linearizable);
+        await Task.Delay(TimeSpan.FromSeconds(10));
+        foreach (LoomStore store in cluster.Running)
         {
-            foreach (LoomStore store in stores)
-            {
-                await store.DisposeAsync();
-            }
+            await DeniedAsync(() => store.As(ann).PutAsync(B("a/1"), B("v")), LoomErrorCode.InvalidToken);
         }
     }
 
@@ -217,32 +197,16 @@ internal sealed class AuthRestartTests
         await again.As(alive).PutAsync(B("a/1"), B("v"));
     }
 
-    private Task<LoomStore[]> OpenThreeAsync(TimeSpan tokenTimeToLive)
+    private static Task<InProcessCluster<LoomStore>> OpenThreeAsync(TimeSpan tokenTimeToLive)
     {
-        InitialMember[] members =
-        [
-            .. FreePorts
-                .Take(3)
-                .Select(
-                    (port, i) => new InitialMember($"m{i}", $"dc{i}", MemberRole.Voter, [$"http://127.0.0.1:{port}"])
-                ),
-        ];
-        return Task.WhenAll(
-            members.Select(member =>
-                LoomStore.OpenAsync(
-                    new LoomOptions
-                    {
-                        Name = member.Name,
-                        DataDirectory = Path.Combine(root, member.Name),
-                        InitialCluster = members,
-                        ListenPeerUrls = member.PeerUrls,
-                        PasswordCost = 4,
-                        AuthTokenTimeToLive = tokenTimeToLive,
-                        RequestTimeout = TimeSpan.FromMinutes(1),
-                    }
-                )
-            )
-        );
+        ClusterLayout layout = ClusterLayout.OfVoters(3);
+        StoreKind kind = new(options =>
+        {
+            options.ListenPeerUrls = layout[options.Name].PeerUrls;
+            options.PasswordCost = 4;
+            options.AuthTokenTimeToLive = tokenTimeToLive;
+        });
+        return kind.StartClusterAsync(layout);
     }
 
     private LoomOptions One(string name) => new() { DataDirectory = Path.Combine(root, name), PasswordCost = 4 };

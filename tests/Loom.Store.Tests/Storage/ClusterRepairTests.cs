@@ -1,9 +1,8 @@
 using System.Text;
 using Loom.Store.Storage;
-using Loom.Store.Tests.Observers;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Observers.FedCluster;
+using static Loom.Store.Tests.Observers.ObserverCalls;
 
 namespace Loom.Store.Tests.Storage;
 
@@ -17,7 +16,7 @@ internal sealed class ClusterRepairTests
     [Test]
     public async Task Damage_on_every_member_and_a_restart_of_each_lose_nothing()
     {
-        await using FedCluster cluster = await StartAsync();
+        await using InProcessCluster<LoomStore> cluster = await StartAsync();
         string[] files = [.. Enumerable.Range(0, 3).Select(member => FirstFile(cluster[member]))];
         for (int member = 0; member < 3; member++)
         {
@@ -47,8 +46,8 @@ internal sealed class ClusterRepairTests
     [Test]
     public async Task A_backup_a_compare_and_an_observer_each_get_the_record_that_they_meet()
     {
-        await using FedCluster cluster = await StartAsync();
-        LoomStore observer = await cluster.OpenAsync("dc2", options => options.RecordMemoryBytes = 16 << 20);
+        await using InProcessCluster<LoomStore> cluster = await StartAsync();
+        LoomStore observer = await cluster.OpenObserverAsync("dc2", options => options.RecordMemoryBytes = 16 << 20);
         await cluster.UntilFedByAsync(observer, 2);
         await RetryAsync(async () => await observer.ReadBarrierAsync());
         Flip(FirstFile(observer), 0);
@@ -69,7 +68,7 @@ internal sealed class ClusterRepairTests
     [Test]
     public async Task A_value_that_is_damaged_everywhere_harms_no_other_key_and_can_be_written_again()
     {
-        await using FedCluster cluster = await StartAsync();
+        await using InProcessCluster<LoomStore> cluster = await StartAsync();
         for (int member = 0; member < 3; member++)
         {
             Flip(FirstFile(cluster[member]), 5);
@@ -97,7 +96,7 @@ internal sealed class ClusterRepairTests
     [Test]
     public async Task An_observer_gives_the_last_copy_to_members_whose_appliers_wait()
     {
-        await using FedCluster cluster = await StartAsync();
+        await using InProcessCluster<LoomStore> cluster = await StartAsync();
         LoomStore observer = await cluster.ObserveAsync(2);
         await RetryAsync(async () => await observer.ReadBarrierAsync());
         Array.ForEach([0, 1, 2], member => Flip(FirstFile(cluster[member]), 5));
@@ -131,18 +130,20 @@ internal sealed class ClusterRepairTests
 
     private static string FirstFile(LoomStore store) => Records(store).Device.FileName + ".0";
 
-    private static async Task<LoomBackupReport> BackUpAsync(FedCluster cluster, int member)
+    private static async Task<LoomBackupReport> BackUpAsync(InProcessCluster<LoomStore> cluster, int member)
     {
         await using Stream backup = await cluster[member].Maintenance.OpenBackupAsync();
-        string file = Path.Combine(cluster.Root, "backup");
+        string file = cluster.At("backup");
         await LoomBackup.SaveAsync(backup, file, new LoomBackupSaveOptions { Overwrite = true });
         return await LoomBackup.TestRestoreAsync(file);
     }
 
     /// <summary>The first values have left the memory of each member, and have their hints.</summary>
-    private static async Task<FedCluster> StartAsync()
+    private static async Task<InProcessCluster<LoomStore>> StartAsync()
     {
-        FedCluster cluster = await FedCluster.StartAsync(options => options.RecordMemoryBytes = 16 << 20);
+        InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
+            options.RecordMemoryBytes = 16 << 20
+        );
         for (int key = 0; key < Keys; key++)
         {
             await RetryAsync(async () => await cluster[0].PutAsync(Key(key), Value(key)));

@@ -1,9 +1,8 @@
 using System.Text;
 using Loom.Store.Storage;
-using Loom.Store.Tests.Observers;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Observers.FedCluster;
+using static Loom.Store.Tests.Observers.ObserverCalls;
 
 namespace Loom.Store.Tests.Storage;
 
@@ -16,7 +15,7 @@ internal sealed class JoinedRecoveryTests
     [Test]
     public async Task Records_that_are_lost_with_their_hints_come_from_the_other_directories([Values] bool haveGivenUp)
     {
-        await using FedCluster cluster = await WrittenAsync();
+        await using InProcessCluster<LoomStore> cluster = await WrittenAsync();
         string[] directories = await StopAsync(cluster);
         for (int member = 0; member < 3; member++)
         {
@@ -41,7 +40,7 @@ internal sealed class JoinedRecoveryTests
     [Test]
     public async Task Entries_and_values_come_from_a_directory_that_cannot_start()
     {
-        await using FedCluster cluster = await WrittenAsync(checkpointEvery: 100_000);
+        await using InProcessCluster<LoomStore> cluster = await WrittenAsync(checkpointEvery: 100_000);
         string[] directories = await StopAsync(cluster);
         for (int member = 0; member < 3; member++)
         {
@@ -57,7 +56,7 @@ internal sealed class JoinedRecoveryTests
     [Test]
     public async Task A_member_keeps_the_last_copy_of_a_value_from_the_state_that_it_gives_up()
     {
-        await using FedCluster cluster = await WrittenAsync();
+        await using InProcessCluster<LoomStore> cluster = await WrittenAsync();
         string[] directories = await StopAsync(cluster);
         Flip(directories[0], "hlog.log.*", 7);
         Flip(directories[1], "hlog.log.*", 7);
@@ -74,9 +73,9 @@ internal sealed class JoinedRecoveryTests
     private static string[] Files(string directory, string pattern) =>
         Directory.GetFiles(directory, pattern, SearchOption.AllDirectories);
 
-    private static async Task<FedCluster> WrittenAsync(int checkpointEvery = 10)
+    private static async Task<InProcessCluster<LoomStore>> WrittenAsync(int checkpointEvery = 10)
     {
-        FedCluster cluster = await FedCluster.StartAsync(options =>
+        InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
             (options.SnapshotCount, options.SnapshotCatchUpEntries) = (
                 checkpointEvery,
                 checkpointEvery == 10 ? 0 : 5000
@@ -98,7 +97,7 @@ internal sealed class JoinedRecoveryTests
     }
 
     /// <summary>Returns the data directories.</summary>
-    private static async Task<string[]> StopAsync(FedCluster cluster, string[]? directories = null)
+    private static async Task<string[]> StopAsync(InProcessCluster<LoomStore> cluster, string[]? directories = null)
     {
         directories ??=
         [
@@ -136,7 +135,7 @@ internal sealed class JoinedRecoveryTests
         Assert.That(flipped, Is.Positive);
     }
 
-    private static async Task AssertRecoveredAsync(FedCluster cluster, string[] directories)
+    private static async Task AssertRecoveredAsync(InProcessCluster<LoomStore> cluster, string[] directories)
     {
         LoomRecoveryPlan plan = LoomRecoveryPlan.Of([
             .. directories.Select(one => LoomRecovery.Examine(one, directories.Except([one]))),
@@ -145,8 +144,8 @@ internal sealed class JoinedRecoveryTests
             (plan.Obstacle, plan.MayLose, plan.Best?.IsJoined),
             Is.EqualTo((LoomRecoveryObstacle.None, false, true))
         );
-        LoomOptions options = new() { DataDirectory = Path.Combine(cluster.Root, "recovered") };
-        _ = await LoomRecovery.RecoverAsync(plan, Path.Combine(cluster.Root, "backup"), options);
+        LoomOptions options = new() { DataDirectory = cluster.At("recovered") };
+        _ = await LoomRecovery.RecoverAsync(plan, cluster.At("backup"), options);
         await using LoomStore store = await LoomStore.OpenAsync(options);
         for (int key = 0; key < Keys; key++)
         {

@@ -1,6 +1,5 @@
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Tracing.ObservedCluster;
 
 namespace Loom.Store.Tests.Tracing;
 
@@ -8,24 +7,28 @@ namespace Loom.Store.Tests.Tracing;
 [Category(Tier.Slow)]
 internal sealed class WriteFaultTests
 {
+    private const string Standby = "east2";
+
+    private static readonly string[] Voters = ["east1", "west1", "south1"];
+
     [Test]
     public async Task A_long_link_is_the_cause_on_the_leader_on_a_follower_and_on_a_standby()
     {
         TimeSpan distance = TimeSpan.FromMilliseconds(100);
-        await using ObservedCluster cluster = new() { Distance = distance };
-        await cluster.StartAsync();
+        await using InProcessCluster<LoomStore> cluster = NewCluster(new SlowStoreKind(distance));
+        await cluster.StartStoppedAsync();
 
         foreach (
-            Func<string> writer in (Func<string>[])[() => cluster.Leader, () => cluster.Followers[0], () => Standby]
+            Func<string> writer in (Func<string>[])[() => Leader(cluster), () => Followers(cluster)[0], () => Standby]
         )
         {
             WriteReport report = await Wait.UntilAsync(
-                () => cluster.WriteAsync(writer()),
+                () => WriteAsync(cluster[writer()]),
                 report =>
                     IsWhole(report)
                     && report.Cause == WriteCause.Network
                     && report.Member == writer()
-                    && report.Leader == cluster.Leader
+                    && report.Leader == Leader(cluster)
             );
 
             WriteStages stages = report.Stages!;
@@ -52,20 +55,21 @@ internal sealed class WriteFaultTests
     [Test]
     public async Task The_slow_disk_that_the_write_waited_for_is_the_cause_and_a_slower_one_is_not()
     {
-        await using ObservedCluster cluster = new();
-        await cluster.StartAsync();
-        await Wait.UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+        SlowStoreKind stores = new();
+        await using InProcessCluster<LoomStore> cluster = NewCluster(stores);
+        await cluster.StartStoppedAsync();
+        await Wait.UntilAsync(() => WriteAsync(cluster[Standby]), IsWhole);
         string needed = "",
             slower = "";
 
         WriteReport quorum = await Wait.UntilAsync(
             () =>
             {
-                (needed, slower) = (cluster.Followers[0], cluster.Followers[1]);
-                cluster.Disks[cluster.Leader].Milliseconds = 0;
-                cluster.Disks[needed].Milliseconds = 300;
-                cluster.Disks[slower].Milliseconds = 900;
-                return cluster.WriteAsync(Standby);
+                (needed, slower) = (Followers(cluster)[0], Followers(cluster)[1]);
+                stores.Disks[Leader(cluster)].Milliseconds = 0;
+                stores.Disks[needed].Milliseconds = 300;
+                stores.Disks[slower].Milliseconds = 900;
+                return WriteAsync(cluster[Standby]);
             },
             report => IsWhole(report) && (report.Cause, report.CauseMember) == (WriteCause.Disk, needed)
         );
@@ -74,9 +78,9 @@ internal sealed class WriteFaultTests
         Assert.That(quorum.Explanation, Does.Contain($"the disk of {needed}"));
 
         // The quorum is fast now. But a member applies nothing that its own disk lacks.
-        cluster.Disks[needed].Milliseconds = 0;
+        stores.Disks[needed].Milliseconds = 0;
         await Wait.UntilAsync(
-            () => cluster.WriteAsync(slower),
+            () => WriteAsync(cluster[slower]),
             report =>
                 (report.Cause, report.CauseMember) == (WriteCause.Disk, slower)
                 && report.Stages!.Flush > report.Stages.Commit
@@ -94,17 +98,17 @@ internal sealed class WriteFaultTests
     [Test]
     public async Task An_election_is_the_cause_and_the_report_is_of_the_new_term()
     {
-        await using ObservedCluster cluster = new();
-        await cluster.StartAsync();
+        await using InProcessCluster<LoomStore> cluster = NewCluster(new SlowStoreKind());
+        await cluster.StartStoppedAsync();
 
         (WriteReport before, WriteReport during) = await Wait.UntilAsync(
             async () =>
             {
-                WriteReport before = await Wait.UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+                WriteReport before = await Wait.UntilAsync(() => WriteAsync(cluster[Standby]), IsWhole);
                 await cluster.StopAsync(Voters);
-                Task<WriteReport> during = cluster.WriteAsync(Standby);
+                Task<WriteReport> during = WriteAsync(cluster[Standby]);
                 await Task.Delay(1500);
-                await cluster.StartAsync();
+                await cluster.StartStoppedAsync();
                 return Tuple.Create(before, await during);
             },
             reports => reports.Item2 is { Cause: WriteCause.Election, Failure: null }
@@ -118,20 +122,20 @@ internal sealed class WriteFaultTests
     [Test]
     public async Task A_member_that_is_down_is_named_and_a_write_that_fails_is_reported()
     {
-        await using ObservedCluster cluster = new();
-        await cluster.StartAsync();
-        await Wait.UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
-        string down = cluster.Followers[0];
+        await using InProcessCluster<LoomStore> cluster = NewCluster(new SlowStoreKind());
+        await cluster.StartStoppedAsync();
+        await Wait.UntilAsync(() => WriteAsync(cluster[Standby]), IsWhole);
+        string down = Followers(cluster)[0];
         await cluster.StopAsync(down);
 
         WriteReport report = await Wait.UntilAsync(
-            () => cluster.WriteAsync(Standby),
+            () => WriteAsync(cluster[Standby]),
             report => report.Members.Count(member => member.IsDurable) == 3
         );
         Assert.That((report.Members[^1].Name, report.Members[^1].IsDurable), Is.EqualTo((down, false)));
         Assert.That(report.Members[^1].Problem, Does.Contain(down));
 
-        await cluster.StopAsync([.. Voters.Except([down])]);
+        await cluster.StopAsync(Voters.Except([down]));
         using WriteRecorder recorder = cluster[Standby].Diagnostics.RecordWrites();
         await Wait.UntilAsync(
             async () =>
@@ -153,5 +157,65 @@ internal sealed class WriteFaultTests
             () => cluster[Standby].Diagnostics.GetSlowestWritesAsync(),
             slow => slow.Problems.Count == 3 && slow.Writes.Count > 0
         );
+    }
+
+    private static InProcessCluster<LoomStore> NewCluster(SlowStoreKind kind) =>
+        new(new ClusterLayout(["east1@east", "west1@west", "south1@south", "east2@east/standby"]), kind);
+
+    /// <summary>Returns the leader that the standby knows, or the first voter if it knows none.</summary>
+    private static string Leader(InProcessCluster<LoomStore> cluster) =>
+        cluster[Standby].Status.Configuration.Find(cluster[Standby].Status.Raft.Leader)?.Name ?? Voters[0];
+
+    private static string[] Followers(InProcessCluster<LoomStore> cluster) => [.. Voters.Except([Leader(cluster)])];
+
+    private static async Task<WriteReport> WriteAsync(LoomStore store)
+    {
+        using WriteRecorder recorder = store.Diagnostics.RecordWrites();
+        try
+        {
+            await store.PutAsync("key"u8.ToArray(), "value"u8.ToArray());
+        }
+        catch (LoomException)
+        {
+            // The report says so, and the test tries again.
+            await Task.Delay(100);
+        }
+
+        return (await recorder.GetReportsAsync()).SingleOrDefault() ?? new WriteReport { Failure = "not formed" };
+    }
+
+    /// <summary>Every member has the write, and all its figures are there.</summary>
+    private static bool IsWhole(WriteReport report) =>
+        report.Members.Count == 4
+        && report.Members.All(member => member is { DurableAfter: not null, Network: not null });
+
+    /// <summary>Stores whose disks a test can slow down.</summary>
+    /// <param name="distance">How long a frame takes between two datacenters, in each direction.</param>
+    private sealed class SlowStoreKind(TimeSpan distance = default) : StoreKind
+    {
+        public Dictionary<string, SlowDisk> Disks { get; } =
+            Voters.Append(Standby).ToDictionary(name => name, _ => new SlowDisk());
+
+        public override Task<LoomStore> StartAsync(ClusterLayout layout, string name)
+        {
+            LoomOptions options = OptionsOf(layout, name);
+            options.ElectionTimeout = TimeSpan.FromSeconds(3);
+            options.TestPeerDelays = layout
+                .Members.Select(member => member.Datacenter)
+                .Except([layout[name].Datacenter])
+                .ToDictionary(datacenter => datacenter, _ => distance);
+            return Disks[name].OpenStoreAsync(options);
+        }
+
+        /// <summary>Makes all disks fast again first, so that the stop does not wait for them.</summary>
+        public override ValueTask StopAsync(LoomStore member)
+        {
+            foreach (SlowDisk disk in Disks.Values)
+            {
+                disk.Milliseconds = 0;
+            }
+
+            return base.StopAsync(member);
+        }
     }
 }

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Playwright;
 using NUnit.Framework;
 
@@ -15,7 +16,11 @@ internal sealed class ClusterTests : BrowserTest
     [Test]
     public async Task The_page_follows_the_loss_of_one_datacenter_of_the_quorum_and_of_its_own_member()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync(
+            "east1",
+            "west1",
+            "south1"
+        );
         await Tab.GotoAsync(fleet.Url("east1"));
         await Expect(View.Locator("h1")).ToHaveTextAsync("You can lose any one datacenter.");
         await Expect(View.Locator(".map .link:not(.bad)")).ToHaveCountAsync(3);
@@ -25,15 +30,15 @@ internal sealed class ClusterTests : BrowserTest
         // Writes count where they enter, and the page's member learns of them from there.
         using (CancellationTokenSource enough = new())
         {
-            Task writing = WriteAsync(fleet["west1"], enough.Token);
+            Task writing = WriteAsync(fleet.Store("west1"), enough.Token);
             await Expect(View.Locator(".chart").First).ToContainTextAsync(new Regex(@"east 0south 0west [1-9]"));
             await Expect(View.Locator(".chart").Last).ToContainTextAsync(new Regex(@"east –south –west [\d.]+ m?s"));
             await enough.CancelAsync();
             await writing;
         }
 
-        await fleet["west1"].Leases.GrantAsync(TimeSpan.FromHours(1), id: new LeaseId(0xabc));
-        await fleet.SettleAsync("east1");
+        await fleet.Store("west1").Leases.GrantAsync(TimeSpan.FromHours(1), id: new LeaseId(0xabc));
+        await fleet.WaitUntilReadyAsync("east1");
         await fleet.StopAsync("south1");
         await Expect(View.Locator("h1")).ToHaveTextAsync("No member in south responds.");
         await Expect(Rows("Members in south")).ToContainTextAsync("down");
@@ -64,15 +69,20 @@ internal sealed class ClusterTests : BrowserTest
         await Expect(Link("west1")).ToHaveAttributeAsync("href", fleet.Url("west1"));
         await Expect(Group("Value")).ToHaveTextAsync("some");
 
-        await fleet.StartMemberAsync("east1");
+        await fleet.StartAsync("east1");
         await Expect(alert).ToBeEmptyAsync();
     }
 
     [Test]
     public async Task Each_change_of_the_members_shows_its_dry_run_first()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1", "east2");
-        ILoomReplica store = fleet["east2"];
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync(
+            "east1",
+            "west1",
+            "south1",
+            "east2"
+        );
+        ILoomReplica store = fleet.Store("east2");
         LoomMember? Find(string name) => store.Cluster.Members.FirstOrDefault(member => member.Name == name);
 
         // The page is that of a standby, which never leads: it must ask the leader to hand over.
@@ -135,25 +145,30 @@ internal sealed class ClusterTests : BrowserTest
     [Test]
     public async Task A_setting_changes_only_after_its_dry_run()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         await Tab.GotoAsync(fleet.Url("east1") + "#/settings");
         await Button("Change quota").ClickAsync();
         await Dialog.GetByLabel("Value").FillAsync("much");
         await TryAsync("'much' is not a value of quota");
         await Dialog.GetByLabel("Value").FillAsync("8GiB");
         await TryAsync("2GiB → 8GiB");
-        Assert.That(fleet["east1"].Status.QuotaBytes, Is.EqualTo(2L << 30));
+        Assert.That(fleet.Store("east1").Status.QuotaBytes, Is.EqualTo(2L << 30));
 
         await ApplyAsync();
         await Expect(Rows("Settings", "quota")).ToContainTextAsync("8GiB");
-        Assert.That(fleet["east1"].Status.QuotaBytes, Is.EqualTo(8L << 30));
+        Assert.That(fleet.Store("east1").Status.QuotaBytes, Is.EqualTo(8L << 30));
     }
 
     private static async Task WriteAsync(ILoomReplica store, CancellationToken enough)
     {
         while (!enough.IsCancellationRequested)
         {
-            await store.PutAsync(Fleet.Bytes("counter"), Fleet.Bytes("some"), LeaseId.None, CancellationToken.None);
+            await store.PutAsync(
+                DashboardCalls.Bytes("counter"),
+                DashboardCalls.Bytes("some"),
+                LeaseId.None,
+                CancellationToken.None
+            );
             await Task.Delay(20, CancellationToken.None);
         }
     }

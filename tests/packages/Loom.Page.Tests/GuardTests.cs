@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Loom.Page.Tests.Support;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Playwright;
 using NUnit.Framework;
 
@@ -14,7 +15,10 @@ internal sealed class GuardTests : BrowserTest
     [Test]
     public async Task An_application_serves_only_its_own_page_under_names_that_it_knows()
     {
-        await using Fleet fleet = await new Fleet { Page = page => page.Hosts.Add("known.test") }.StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind
+        {
+            Page = page => page.Hosts.Add("known.test"),
+        }.StartClusterAsync("east1");
         await CheckGuardAsync(fleet.Url("east1"));
     }
 
@@ -30,7 +34,10 @@ internal sealed class GuardTests : BrowserTest
     [Test]
     public async Task The_page_can_be_turned_off()
     {
-        await using Fleet fleet = await new Fleet { Page = page => page.Enabled = false }.StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind
+        {
+            Page = page => page.Enabled = false,
+        }.StartClusterAsync("east1");
         using ProcessCluster node = new(["default"]);
         await node.StartAsync("--enable-dashboard=false");
         string url = node.Members[0].ClientUrl;
@@ -46,7 +53,7 @@ internal sealed class GuardTests : BrowserTest
     [Test]
     public async Task Wrong_calls_are_refused_and_a_hundred_streams_share_their_frames()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         using Calls calls = new(fleet.Url("east1"));
         foreach (string body in (string[])["[]", "{", """{"key":5}""", """{"key":"?"}""", "{}"])
         {
@@ -78,13 +85,13 @@ internal sealed class GuardTests : BrowserTest
     [Test]
     public async Task No_user_takes_the_streams_of_root()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         await fleet.AddUsersAsync("east1");
         using Calls calls = new(fleet.Url("east1"));
         List<StreamReader> streams = [];
         foreach (string user in (string[])["u1", "u2", "u3", "u4", "u5"])
         {
-            await fleet["east1"].Auth.AddUserAsync(user, Fleet.Password);
+            await fleet.Store("east1").Auth.AddUserAsync(user, DashboardCalls.Password);
             await calls.LogInAsync(user);
             streams.AddRange(
                 await Task.WhenAll(Enumerable.Range(0, user == "u5" ? 0 : 20).Select(_ => calls.StreamAsync()))

@@ -4,9 +4,10 @@ using System.Text.RegularExpressions;
 using Loom.Jobs;
 using Loom.Page.Tests.Support;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Playwright;
 using NUnit.Framework;
-using static Loom.Page.Tests.Support.Fleet;
+using static Loom.Page.Tests.Support.DashboardCalls;
 
 namespace Loom.Page.Tests;
 
@@ -19,8 +20,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task An_operator_finds_a_dead_job_retries_it_pauses_its_queue_and_cancels_it()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         await mail.EnqueueAsync(
             Bytes("<b>ann</b>" + new string('x', 300_000)),
             new() { Id = "a/b?c#\u202e", Kind = "Send" }
@@ -68,8 +69,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task An_operator_pages_from_the_newest_job_filters_and_sees_what_each_waits_for()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         await mail.EnqueueAsync(
             "",
             new()
@@ -120,8 +121,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task An_operator_cancels_chosen_rows_that_have_moved_and_then_all_that_match()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         await EnqueueAsync(mail, 12);
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
         ILocator Box(string id) => Tab.GetByLabel($"Choose {id}", new() { Exact = true });
@@ -148,8 +149,8 @@ internal sealed class JobTests : BrowserTest
     [TestCase("Delete all dead jobs", 0)]
     public async Task An_operator_acts_on_all_dead_jobs(string button, int waiting)
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         await EnqueueAsync(mail, 2);
         await RunUntilAsync(mail, status => status.Dead == 2, (job, token) => job.FailAsync("no", false, token));
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=dead");
@@ -160,8 +161,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task Workers_of_one_name_are_listed_each_with_its_kinds_and_jobs()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         RunningWorker Start(string kind) =>
             new(
                 mail,
@@ -185,8 +186,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task An_operator_pauses_a_schedule_and_runs_it_now_unless_it_skips_for_its_last_job()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         JobSchedule before = await mail.ScheduleAsync(
             "year",
             "@yearly",
@@ -209,8 +210,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task A_timeline_has_steps_children_waits_and_undos_and_a_retry_says_what_it_will_do()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-7");
         await Expect(View).ToContainTextAsync("The undo has failed.");
         await Expect(Rows("Timeline"))
@@ -243,9 +244,9 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task An_operator_sends_a_signal_and_skips_an_undo()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
-        JobQueue provision = new(fleet["east1"], "provision");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
+        JobQueue provision = new(fleet.Store("east1"), "provision");
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
         await Button("Send signal").ClickAsync();
@@ -267,9 +268,9 @@ internal sealed class JobTests : BrowserTest
     [TestCase("skip", false)]
     public async Task An_operator_ends_a_job_by_force(string undo, bool isUndone)
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
-        JobQueue provision = new(fleet["east1"], "provision");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
+        JobQueue provision = new(fleet.Store("east1"), "provision");
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
         await Button("End by force").ClickAsync();
@@ -284,8 +285,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task A_long_timeline_is_cut_and_keeps_the_step_that_has_failed()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue bulk = new(fleet["east1"], "bulk");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue bulk = new(fleet.Store("east1"), "bulk");
         await EnqueueAsync(bulk, 1);
         await RunUntilAsync(
             bulk,
@@ -308,8 +309,8 @@ internal sealed class JobTests : BrowserTest
     [Test]
     public async Task A_search_stops_among_many_jobs_and_says_so_and_a_state_or_a_prefix_reaches_further()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        JobQueue mail = new(fleet["east1"], "mail");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
         await mail.EnqueueAsync("", new() { Id = "old", Kind = "Send" });
         await mail.EnqueueAsync("", new() { Id = "z", Kind = "Send" });
         await mail.CancelAsync("z");
@@ -345,12 +346,12 @@ internal sealed class JobTests : BrowserTest
     [TestCase("""{"action":"purge","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
     public async Task What_cannot_be_done_is_refused(string body, HttpStatusCode status)
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
         using Calls calls = new(fleet.Url("east1"));
         Assert.That(await calls.StatusAsync("steer", body), Is.EqualTo(status));
         Assert.That(
-            await new JobQueue(fleet["east1"], "mail").GetStatusAsync(),
+            await new JobQueue(fleet.Store("east1"), "mail").GetStatusAsync(),
             Is.EqualTo(new JobQueueStatus { Waiting = 1, Running = 1 })
         );
     }

@@ -1,6 +1,8 @@
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using NUnit.Framework;
-using static Loom.Page.Tests.Support.Fleet;
+using static Loom.Page.Tests.Support.DashboardCalls;
 
 namespace Loom.Page.Tests;
 
@@ -11,10 +13,13 @@ internal sealed class KeyTests : BrowserTest
     [Test]
     public async Task Folders_and_pages_lead_to_every_key_once()
     {
-        await using Fleet fleet = await new Fleet { Prefix = "/under/a/prefix" }.StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind
+        {
+            Prefix = "/under/a/prefix",
+        }.StartClusterAsync("east1");
         string[] names = [.. Enumerable.Range(100, 70).Select(i => $"k{i}")];
         string[] keys = [.. names.Select(name => "a/" + name), "a/sub/1", "a/sub/2", "a0"];
-        await Task.WhenAll(keys.Select(key => fleet["east1"].PutAsync(Bytes(key), Bytes("v"))));
+        await Task.WhenAll(keys.Select(key => fleet.Store("east1").PutAsync(Bytes(key), Bytes("v"))));
 
         await Tab.GotoAsync(fleet.Url("east1") + "/#/keys");
         await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["a/", "a0"]);
@@ -33,8 +38,8 @@ internal sealed class KeyTests : BrowserTest
     [Test]
     public async Task Records_are_shown_and_found_as_people_write_them()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomMap<(string, int), byte[]> map = new(fleet["east1"], "customers");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        LoomMap<(string, int), byte[]> map = new(fleet.Store("east1"), "customers");
         map.SetVersion(2, (_, _) => []);
         await map.PutAsync(("a/b", 7), Bytes("{}"));
         await map.PutAsync(("acme", 42), Bytes("""{"Name":"Zo\u00EB"}"""));
@@ -57,8 +62,8 @@ internal sealed class KeyTests : BrowserTest
     [Test]
     public async Task The_history_goes_through_deletions_and_ends_at_the_compaction()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        ILoomReplica store = fleet["east1"];
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        ILoomReplica store = fleet.Store("east1");
         byte[] key = Bytes("config");
         Revision first = await store.PutAsync(key, Bytes("""{"id":9007199254740993,"rate":1}"""));
         await store.PutAsync(Bytes("other"), default);
@@ -91,8 +96,8 @@ internal sealed class KeyTests : BrowserTest
     [Test]
     public async Task Markup_and_bytes_that_are_no_text_are_shown_as_they_are()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        ILoomReplica store = fleet["east1"];
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        ILoomReplica store = fleet.Store("east1");
         const string Markup = "<i id=\"planted\">&amp;";
         await store.PutAsync(Bytes(Markup), Bytes("old"));
         await store.PutAsync(Bytes(Markup), Bytes(Markup));
@@ -121,7 +126,7 @@ internal sealed class KeyTests : BrowserTest
     [Test]
     public async Task A_difference_is_shortest_and_gives_both_sides_back()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         await Tab.GotoAsync(fleet.Url("east1"));
 
         // All pairs of up to five lines of two kinds, against the definition.

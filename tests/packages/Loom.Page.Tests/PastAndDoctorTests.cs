@@ -3,6 +3,8 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Playwright;
 using NUnit.Framework;
 
@@ -15,10 +17,13 @@ internal sealed class PastAndDoctorTests : BrowserTest
     [Test]
     public async Task The_charts_show_writes_from_before_the_page_and_name_a_member_that_is_missing()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1", "west2");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync(
+            "east1",
+            "west2"
+        );
         for (int i = 0; i < 20; i++)
         {
-            await fleet["west2"].PutAsync(Fleet.Bytes("k"), Fleet.Bytes("v"));
+            await fleet.Store("west2").PutAsync(DashboardCalls.Bytes("k"), DashboardCalls.Bytes("v"));
         }
 
         // Only a write gives a latency, and there is none from here on.
@@ -45,7 +50,10 @@ internal sealed class PastAndDoctorTests : BrowserTest
     [Test]
     public async Task Root_sees_findings_backups_and_certificates_and_all_pages_share_one_examination()
     {
-        await using Fleet fleet = await new Fleet { Store = Ailments.Give }.StartAsync("east1", "west2");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind
+        {
+            Store = Ailments.Give,
+        }.StartClusterAsync("east1", "west2");
         await Ailments.SettleAsync(fleet, "east1", "west2");
         await fleet.AddUsersAsync("east1");
         await Tab.GotoAsync(fleet.Url("east1") + "#/doctor");

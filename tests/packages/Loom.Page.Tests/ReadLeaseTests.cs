@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using NUnit.Framework;
 
 namespace Loom.Page.Tests;
@@ -10,9 +12,12 @@ internal sealed class ReadLeaseTests : BrowserTest
     [Test]
     public async Task The_page_shows_the_holder_and_its_share_of_local_reads()
     {
-        await using Fleet fleet = await new Fleet { ReadLeases = true }.StartAsync("east1", "west1", "south1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind
+        {
+            ReadLeases = true,
+        }.StartClusterAsync("east1", "west1", "south1");
         using CancellationTokenSource enough = new();
-        Task reading = ReadAsync(fleet["west1"], enough.Token);
+        Task reading = ReadAsync(fleet.Store("west1"), enough.Token);
 
         await Tab.GotoAsync(fleet.Url("east1"));
         await Expect(View.Locator(".datacenter .foot").Last)

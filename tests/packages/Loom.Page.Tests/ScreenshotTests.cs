@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Playwright;
 using NUnit.Framework;
 
@@ -80,8 +81,8 @@ internal sealed class ScreenshotTests : BrowserTest
     [Explicit("writes the pictures in docs/images")]
     public async Task Jobs_are_photographed()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
         await Tab.SetViewportSizeAsync(1280, 900);
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?queue=provision&state=dead");
         await Expect(Group("Jobs")).ToBeVisibleAsync();

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using NUnit.Framework;
 using static Loom.Page.Tests.Support.Calls;
 
@@ -17,8 +19,8 @@ internal sealed class UserTests : BrowserTest
     [Test]
     public async Task Each_call_refuses_a_stranger_and_leaves_out_what_a_user_may_not_read()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
         await fleet.AddUsersAsync("east1");
         using Calls calls = new(fleet.Url("east1"));
         string[] refused =
@@ -67,7 +69,7 @@ internal sealed class UserTests : BrowserTest
     [Test]
     public async Task A_user_gets_only_the_fields_of_a_report_that_the_page_shows()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         await fleet.AddUsersAsync("east1");
         using Calls calls = new(fleet.Url("east1"));
         await calls.LogInAsync("ann");
@@ -90,10 +92,10 @@ internal sealed class UserTests : BrowserTest
     [Test]
     public async Task An_open_stream_loses_what_a_revoked_role_allowed_and_ends_with_its_user()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
         await fleet.AddUsersAsync("east1");
-        ILoomAuth auth = fleet["east1"].Auth;
+        ILoomAuth auth = fleet.Store("east1").Auth;
         await auth.GrantRoleAsync("ann", "root");
         using Calls calls = new(fleet.Url("east1"));
         await calls.LogInAsync("ann");
@@ -102,7 +104,7 @@ internal sealed class UserTests : BrowserTest
 
         // The first frame that has this revision was made after the role was gone.
         await auth.RevokeRoleAsync("ann", "root");
-        Revision after = await fleet["east1"].PutAsync(Fleet.Bytes("mark"), default);
+        Revision after = await fleet.Store("east1").PutAsync(DashboardCalls.Bytes("mark"), default);
         JsonNode? frame;
         do
         {
@@ -112,7 +114,7 @@ internal sealed class UserTests : BrowserTest
         Assert.That((frame["workers"], frame["root"]), Is.EqualTo(((JsonNode?)null, (JsonNode?)null)));
 
         await auth.DeleteUserAsync("ann");
-        after = await fleet["east1"].PutAsync(Fleet.Bytes("mark"), default);
+        after = await fleet.Store("east1").PutAsync(DashboardCalls.Bytes("mark"), default);
         while ((frame = await NextAsync(stream)) is not null)
         {
             Assert.That((long)frame["revision"]!, Is.LessThan(after.Number));
@@ -122,8 +124,8 @@ internal sealed class UserTests : BrowserTest
     [Test]
     public async Task An_open_page_asks_for_a_login_and_clears_what_its_user_may_see_no_more()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await fleet["east1"].PutAsync(Fleet.Bytes("app/config"), Fleet.Bytes("the value"));
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await fleet.Store("east1").PutAsync(DashboardCalls.Bytes("app/config"), DashboardCalls.Bytes("the value"));
         await Tab.GotoAsync(fleet.Url("east1") + "#/members");
         await Expect(Button("Add a member")).ToBeVisibleAsync();
 
@@ -135,11 +137,11 @@ internal sealed class UserTests : BrowserTest
         await Link("app/*").ClickAsync();
         await Expect(Rows("Keys")).ToContainTextAsync("the value");
 
-        await fleet["east1"].Auth.RevokeRoleAsync("ann", "app");
+        await fleet.Store("east1").Auth.RevokeRoleAsync("ann", "app");
         await Expect(View).ToContainTextAsync("Your roles do not allow");
         await Expect(View).Not.ToContainTextAsync("the value");
 
-        await fleet["east1"].Auth.ChangePasswordAsync("ann", "another");
+        await fleet.Store("east1").Auth.ChangePasswordAsync("ann", "another");
         await Expect(View).ToContainTextAsync("Your login has ended");
         await LogInAsync("root");
         await Button("Log out").ClickAsync();

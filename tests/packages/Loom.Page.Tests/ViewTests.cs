@@ -1,4 +1,6 @@
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Playwright;
 using NUnit.Framework;
 
@@ -30,8 +32,8 @@ internal sealed class ViewTests : BrowserTest
     [TestCase(ColorScheme.Dark, 360)]
     public async Task Every_view_has_its_rows_fits_the_window_and_passes_axe(ColorScheme scheme, int width)
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
-        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet.Store("east1"));
         await fleet.AddUsersAsync("east1");
         await Tab.EmulateMediaAsync(new() { ColorScheme = scheme });
         await Tab.SetViewportSizeAsync(width, 800);
@@ -61,7 +63,7 @@ internal sealed class ViewTests : BrowserTest
     [Test]
     public async Task The_keyboard_reaches_a_dialog_and_keeps_its_place_while_the_page_changes()
     {
-        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         await Tab.GotoAsync(fleet.Url("east1"));
         await Expect(View.Locator("h1")).ToBeVisibleAsync();
         await PressAsync("Tab", "Tab", "Tab", "Tab", "Enter");

@@ -183,14 +183,14 @@ internal sealed class SignedTokensTests
     public async Task Etcdctl_works_with_users_over_three_members()
     {
         Interop.Require("etcdctl");
-        await using ServedCluster cluster = new();
-        for (int i = 0; i < ServedCluster.Count; i++)
-        {
-            cluster.Start(i, "--auth-token", $"jwt,sign-method=ES256,priv-key={At("ES256")}.key", "--bcrypt-cost", "4");
-        }
-
-        await cluster.ReadyAsync();
-        string all = string.Join(',', Enumerable.Range(0, ServedCluster.Count).Select(cluster.Endpoint));
+        await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
+        await cluster.StartAllWithAsync(
+            "--auth-token",
+            $"jwt,sign-method=ES256,priv-key={At("ES256")}.key",
+            "--bcrypt-cost",
+            "4"
+        );
+        string all = string.Join(',', Enumerable.Range(0, cluster.Count).Select(cluster.Endpoint));
         string Ctl(params string[] arguments) => Interop.Run("etcdctl", ["--endpoints", all, .. arguments]);
         Ctl("user", "add", "root:" + Password);
         Ctl("user", "grant-role", "root", "root");
@@ -202,7 +202,7 @@ internal sealed class SignedTokensTests
 
         using Grpc.Net.Client.GrpcChannel first = Grpc.Net.Client.GrpcChannel.ForAddress(cluster.ClientUrl(0));
         string token = await LoginAsync(first);
-        for (int i = 0; i < ServedCluster.Count; i++)
+        for (int i = 0; i < cluster.Count; i++)
         {
             using Grpc.Net.Client.GrpcChannel member = Grpc.Net.Client.GrpcChannel.ForAddress(cluster.ClientUrl(i));
             await PutAsync(member, token);

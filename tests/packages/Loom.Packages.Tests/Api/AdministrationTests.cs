@@ -1,6 +1,7 @@
 using Loom.Packages.Tests.Support;
 using Loom.Testing;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using NUnit.Framework;
 
 namespace Loom.Packages.Tests.Api;
@@ -50,7 +51,7 @@ internal sealed class AdministrationTests
     [Category(Tier.Slow)]
     public async Task Members_are_added_moved_and_removed()
     {
-        await using Fleet fleet = await Fleet.StartAsync(3, (_, _) => { });
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(3, (_, _) => { });
         ILoomCluster cluster = fleet.Get<ILoomReplica>().Cluster;
 
         LoomMember added = await cluster.AddMemberAsync("new", ["http://127.0.0.1:1"], "dc0", MemberRole.Learner);
@@ -77,7 +78,7 @@ internal sealed class AdministrationTests
     [Category(Tier.Slow)]
     public async Task Leadership_and_votes_move_and_a_risky_change_needs_a_reason()
     {
-        await using Fleet fleet = await Fleet.StartAsync(3, (_, _) => { });
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(3, (_, _) => { });
         ILoomReplica[] stores = [.. Enumerable.Range(0, 3).Select(fleet.Get<ILoomReplica>)];
         ILoomReplica first = stores.Single(store => store.Status.IsLeader);
         ILoomReplica next = stores.First(store => store != first);

@@ -17,7 +17,7 @@ internal sealed class DistributedCacheTests
     private static readonly TimeSpan Tick = TimeSpan.FromTicks(1);
 
     private readonly SetClock clock = new();
-    private readonly string directory = Directory.CreateTempSubdirectory("loom-cache-").FullName;
+    private ClusterLayout layout = null!;
     private IHost host = null!;
 
     private IDistributedCache Cache => host.Services.GetRequiredService<IDistributedCache>();
@@ -27,10 +27,11 @@ internal sealed class DistributedCacheTests
     [SetUp]
     public async Task StartAsync()
     {
+        layout = new ClusterLayout(["solo"]);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<TimeProvider>(clock).AddDistributedMemoryCache();
         builder
-            .Services.AddKeyedLoom("side", options => Fleet.Configure(options, "solo", [], directory))
+            .Services.AddKeyedLoom("side", options => WebServers.Configure(options, layout, "solo"))
             .AddDistributedCache("cache/");
         host = builder.Build();
         await host.StartAsync();
@@ -41,7 +42,7 @@ internal sealed class DistributedCacheTests
     {
         await host.StopAsync();
         host.Dispose();
-        Directory.Delete(directory, recursive: true);
+        layout.Dispose();
     }
 
     [TestCase("a", "value")]

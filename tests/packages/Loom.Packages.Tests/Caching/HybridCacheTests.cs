@@ -1,5 +1,6 @@
 using Loom.Packages.Tests.Support;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Caching.Memory;
@@ -27,7 +28,7 @@ internal sealed class HybridCacheTests
     [Test]
     public async Task Removal_by_tag_by_key_and_a_new_value_reach_every_server()
     {
-        await using Fleet fleet = await Fleet.StartAsync(3, (loom, _) =>
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(3, (loom, _) =>
             loom.AddDistributedCache().Services.AddHybridCache()
         );
         await AllFollowAsync(fleet, 3);
@@ -67,7 +68,7 @@ internal sealed class HybridCacheTests
     [Test]
     public async Task Removal_by_tag_reaches_a_server_whose_clock_is_behind()
     {
-        await using Fleet fleet = await Fleet.StartAsync(2, (loom, server) =>
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(2, (loom, server) =>
         {
             loom.Services.AddSingleton<TimeProvider>(new ShiftedClock(TimeSpan.FromSeconds(-2 * server)))
                 .AddHybridCache();
@@ -85,7 +86,7 @@ internal sealed class HybridCacheTests
     [Test]
     public async Task A_keyed_HybridCache_is_told_and_one_on_another_cache_keeps_its_entries()
     {
-        await using Fleet fleet = await Fleet.StartAsync(2, (loom, _) =>
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(2, (loom, _) =>
         {
             loom.AddDistributedCache().Services.AddKeyedHybridCache("near");
             loom.Services.AddKeyedSingleton<IDistributedCache, OtherCache>("other");
@@ -107,7 +108,7 @@ internal sealed class HybridCacheTests
     [Test]
     public async Task What_a_server_remembered_while_it_could_not_watch_is_dropped()
     {
-        await using Fleet fleet = await Fleet.StartAsync(
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(
             1,
             (loom, _) => loom.AddDistributedCache().Services.AddHybridCache(),
             // The store is not open yet, so the entry stays in memory only.
@@ -120,7 +121,9 @@ internal sealed class HybridCacheTests
     [Test]
     public async Task Servers_use_the_same_lease_for_the_same_end()
     {
-        await using Fleet fleet = await Fleet.StartAsync(2, (loom, _) => loom.AddDistributedCache());
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(2, (loom, _) =>
+            loom.AddDistributedCache()
+        );
         DistributedCacheEntryOptions options = new() { AbsoluteExpiration = DateTimeOffset.UtcNow.AddHours(3) };
 
         await fleet.Get<IDistributedCache>(0).SetStringAsync("a", "1", options);
@@ -131,12 +134,12 @@ internal sealed class HybridCacheTests
     }
 
     /// <summary>A server that starts before its cluster has formed begins to watch a little later.</summary>
-    private static Task AllFollowAsync(Fleet fleet, int count) =>
+    private static Task AllFollowAsync(InProcessCluster<WebApplication> fleet, int count) =>
         Wait.UntilAsync(() =>
             Enumerable.Range(0, count).All(server => fleet.Get<ILoomReplica>(server).Status.WatchCount == 1)
         );
 
-    private static async Task<string?> LookAsync(Fleet fleet, int server, string key) =>
+    private static async Task<string?> LookAsync(InProcessCluster<WebApplication> fleet, int server, string key) =>
         await fleet
             .Get<HybridCache>(server)
             .GetOrCreateAsync<string>(

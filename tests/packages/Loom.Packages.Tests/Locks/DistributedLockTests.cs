@@ -2,6 +2,7 @@ using Loom.Extensions;
 using Loom.Packages.Tests.Support;
 using Loom.TestSupport;
 using Medallion.Threading;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
 
@@ -10,7 +11,7 @@ namespace Loom.Packages.Tests.Locks;
 /// <summary>Goal: code that is written for DistributedLock works unchanged, on two servers.</summary>
 internal sealed class DistributedLockTests
 {
-    private Fleet fleet = null!;
+    private InProcessCluster<WebApplication> fleet = null!;
 
     private IDistributedLockProvider Here => fleet.Get<IDistributedLockProvider>(0);
 
@@ -18,7 +19,7 @@ internal sealed class DistributedLockTests
 
     [OneTimeSetUp]
     public async Task StartAsync() =>
-        fleet = await Fleet.StartAsync(2, (loom, _) =>
+        fleet = await WebServers.StartAsync(2, (loom, _) =>
             loom.AddDistributedLocks(configure: options => options.TimeToLive = TimeSpan.FromMinutes(10))
         );
 

@@ -21,8 +21,7 @@ internal sealed class TwoSilosTests
 {
     // TestingHost makes its configurators by their types, so they find the cluster here.
     private static readonly ConcurrentQueue<string> FreeNames = new();
-    private static InitialMember[] members = [];
-    private static string directory = "";
+    private static ClusterLayout layout = null!;
 
     private TestCluster cluster = null!;
     private Process node = null!;
@@ -32,11 +31,7 @@ internal sealed class TwoSilosTests
     [SetUp]
     public async Task StartAsync()
     {
-        directory = Directory.CreateTempSubdirectory("loom-silos-").FullName;
-        members =
-        [
-            .. Enumerable.Range(0, 4).Select(i => Fleet.MemberOf(i, i < 3 ? MemberRole.Voter : MemberRole.Standby)),
-        ];
+        layout = new ClusterLayout(["m0@dc0", "m1@dc1", "m2@dc2", "m3@dc0/standby"]);
         FreeNames.Enqueue("m0");
         FreeNames.Enqueue("m1");
         StartNode();
@@ -53,7 +48,7 @@ internal sealed class TwoSilosTests
     {
         await cluster.DisposeAsync();
         await KillNodeAsync();
-        Directory.Delete(directory, recursive: true);
+        layout.Dispose();
     }
 
     [Test]
@@ -177,15 +172,9 @@ internal sealed class TwoSilosTests
             NodeProgram.Today,
             "serve",
             "--name=m2",
-            $"--data-dir={directory}/m2",
-            $"--listen-client-urls=http://127.0.0.1:{FreePorts.Take()}",
-            "--initial-cluster="
-                + string.Join(
-                    ',',
-                    members.Select(m =>
-                        $"{m.Name}@{m.Datacenter}{(m.Role == MemberRole.Standby ? "/standby" : "")}={m.PeerUrls[0]}"
-                    )
-                ),
+            $"--data-dir={layout.DirectoryOf("m2")}",
+            $"--listen-client-urls=http://{layout.EndpointOf("m2")}",
+            $"--initial-cluster={layout.InitialCluster}",
             "--autopilot-failover-delay=1h",
             "--election-timeout=5s",
             "--exit-with-stdin"
@@ -250,7 +239,7 @@ internal sealed class TwoSilosTests
         private static void AddMember(IServiceCollection services, string name) =>
             services.AddLoom(options =>
             {
-                Fleet.Configure(options, name, members, directory);
+                WebServers.Configure(options, layout, name);
 
                 // The votes stay where the test has put them.
                 options.AutopilotFailoverDelay = TimeSpan.FromHours(1);

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Loom.Packages.Tests.Support;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.Repositories;
@@ -16,7 +17,7 @@ internal sealed class DataProtectionTests
     [Test]
     public async Task Keys_are_revoked_and_deleted_and_elements_of_one_name_are_all_kept()
     {
-        await using Fleet fleet = await Fleet.StartAsync(1, (loom, _) =>
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(1, (loom, _) =>
             loom.Services.AddDataProtection().PersistKeysToLoom()
         );
         XmlKeyManager manager = (XmlKeyManager)fleet.Get<IKeyManager>();
@@ -51,7 +52,7 @@ internal sealed class DataProtectionTests
     [Test]
     public async Task Without_a_quorum_a_server_reads_the_keys_that_it_has()
     {
-        await using Fleet fleet = await Fleet.StartAsync(2, (loom, server) =>
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(2, (loom, server) =>
         {
             if (server == 1)
             {

@@ -17,7 +17,7 @@ internal sealed class SessionTests
     [Test]
     public async Task A_session_goes_on_at_every_server_and_outlives_the_one_that_began_it()
     {
-        await using Fleet fleet = await Fleet.StartAsync(
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(
             3,
             (loom, _) =>
                 loom.AddDistributedCache()
@@ -47,7 +47,7 @@ internal sealed class SessionTests
         }
 
         await fleet[0].StopAsync();
-        await Fleet.ReadyAsync(fleet.Get<ILoomReplica>(1));
+        await fleet.WaitUntilReadyAsync("m1");
         seen.Add(await browser.GetStringAsync(new Uri(fleet[1].Urls.Single())));
 
         Assert.That(seen, Is.EqualTo(new[] { "1", "2", "3", "4", "5" }));

@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 
 namespace Loom.Page.Tests.Support;
 
@@ -31,12 +33,12 @@ internal static class Ailments
     }
 
     /// <summary>Until each member has taken its backup, or has failed to.</summary>
-    public static async Task SettleAsync(Fleet fleet, params string[] names)
+    public static async Task SettleAsync(InProcessCluster<WebApplication> fleet, params string[] names)
     {
-        await fleet[names[0]].PutAsync("saved", "yes");
-        await TestSupport.Wait.UntilAsync(() =>
+        await fleet.Store(names[0]).PutAsync("saved", "yes");
+        await Wait.UntilAsync(() =>
             names
-                .Select(name => ((LoomStore)fleet[name]).Replica)
+                .Select(name => ((LoomStore)fleet.Store(name)).Replica)
                 .All(replica => replica.LastBackup() is not null || replica.BackupProblem() is not null)
         );
     }

@@ -91,7 +91,7 @@ internal abstract class BrowserTest
     protected ILocator Rows(string table, string text = "") =>
         Group(table).Locator("tbody tr", new() { HasText = text });
 
-    protected async Task LogInAsync(string user, string password = Fleet.Password)
+    protected async Task LogInAsync(string user, string password = DashboardCalls.Password)
     {
         await Tab.GetByLabel("User").FillAsync(user);
         await Tab.GetByLabel("Password").FillAsync(password);

@@ -12,7 +12,7 @@ internal sealed class Calls(string page) : IDisposable
     /// <summary>Sent with every request. An empty value leaves the header out.</summary>
     public Dictionary<string, string> Headers { get; } = new() { ["x-loom-page"] = "1" };
 
-    public static string Base64(string text) => Convert.ToBase64String(Fleet.Bytes(text));
+    public static string Base64(string text) => Convert.ToBase64String(DashboardCalls.Bytes(text));
 
     /// <summary>Null: the stream has ended.</summary>
     public static async Task<JsonNode?> NextAsync(StreamReader stream)
@@ -56,7 +56,7 @@ internal sealed class Calls(string page) : IDisposable
 
     public async Task LogInAsync(string user) =>
         Headers["token"] = (string)
-            (await AskAsync("login", $$"""{"user":"{{user}}","password":"{{Fleet.Password}}"}"""))["token"]!;
+            (await AskAsync("login", $$"""{"user":"{{user}}","password":"{{DashboardCalls.Password}}"}"""))["token"]!;
 
     public async Task<StreamReader> StreamAsync() =>
         new(

@@ -1,6 +1,6 @@
 using Loom.Jobs;
 using Loom.TestSupport;
-using static Loom.Page.Tests.Support.Fleet;
+using static Loom.Page.Tests.Support.DashboardCalls;
 
 namespace Loom.Page.Tests.Support;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Loom.Raft.Tests.Consensus;
 
 /// <summary>Configurations for tests: members 1, 2, 3 … named m1, m2, m3 …</summary>
-internal static class Clusters
+internal static class Configurations
 {
     public static Configuration Of(
         int voters,

@@ -9,7 +9,7 @@ namespace Loom.Scenarios.Drills;
 /// Two clients that write new keys and mirror all keys through a watch: one calls the members, one the observer. Neither is
 /// ever restarted. A mirror begins anew only after an error, so a silent gap shows at the end.
 /// </summary>
-internal sealed class Fleet(string[] members, string observer) : IAsyncDisposable
+internal sealed class AuditedClients(string[] members, string observer) : IAsyncDisposable
 {
     private static readonly KeyRange All = KeyRange.Prefix("d/");
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
