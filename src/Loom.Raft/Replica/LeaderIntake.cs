@@ -8,7 +8,7 @@ namespace Loom.Raft.Replica;
 /// returns each receipt or refusal to the sender of that proposal.
 /// </summary>
 /// <remarks>
-/// A forwarded body is verified before it can be appended (rule L10). Proposals stay here beyond a step only while this
+/// Every body is verified before it can be appended (rule L10). Proposals stay here beyond a step only while this
 /// member is a candidate. That lasts two election timeouts at most, and each voter bounds what it sends (rule P5).
 /// </remarks>
 internal sealed class LeaderIntake(
@@ -47,6 +47,7 @@ internal sealed class LeaderIntake(
             return;
         }
 
+        RefuseDamagedLocal(now);
         if (Gather(out ProposalResponse[][] receipts) is { } propose)
         {
             foreach (ProposalResponse response in consensus.Step(now, propose).Proposals)
@@ -56,6 +57,23 @@ internal sealed class LeaderIntake(
         }
 
         Finish(receipts);
+    }
+
+    /// <summary>
+    /// Refuses this member's own proposals whose checksum does not match, and removes them from <see cref="Local"/>. A
+    /// body may wait in memory through a whole election. If a damaged one were committed, no member could apply it.
+    /// </summary>
+    private void RefuseDamagedLocal(long now)
+    {
+        for (int i = Local.Count - 1; i >= 0; i--)
+        {
+            Pending pending = Local[i];
+            if (!Envelope.Verify(pending.Kind, pending.Body.Span, out _))
+            {
+                Local.RemoveAt(i);
+                proposer.OnResponseHere(now, pending, new ProposalResponse(0, ProposalRefusal.Invalid, 0, 0));
+            }
+        }
     }
 
     /// <summary>
