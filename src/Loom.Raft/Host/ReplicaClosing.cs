@@ -26,7 +26,9 @@ internal sealed class ReplicaClosing(
     public void Run()
     {
         bool written = running.Writer.Stop(remaining());
-        bool free = running.Applier.Stop(remaining()) && running.Snapshots.Stop(remaining());
+        bool applierEnded = running.Applier.Stop(remaining());
+        bool snapshotsEnded = running.Snapshots.Stop(remaining());
+        bool free = applierEnded && snapshotsEnded;
         List<ReplicaEvent> left = context.Inbox.TakeAll([]);
         Abandon(context, left);
         free = free && feed.Join(remaining());

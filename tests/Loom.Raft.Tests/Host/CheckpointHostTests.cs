@@ -117,6 +117,51 @@ public sealed class CheckpointHostTests
         }
     }
 
+    [Test]
+    public async Task A_close_ends_the_snapshot_thread_although_the_applier_is_stuck()
+    {
+        // A thread inherits this value from the code that starts it, and then calls the handler.
+        TaskCompletionSource<Thread> snapshotThread = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        AsyncLocal<bool> inherited = new(_ =>
+        {
+            if (Thread.CurrentThread.Name == "loom snapshot")
+            {
+                snapshotThread.TrySetResult(Thread.CurrentThread);
+            }
+        });
+        inherited.Value = true;
+        TaskCompletionSource stuck = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource released = new();
+        Machine machine = new()
+        {
+            Answer = _ =>
+            {
+                stuck.TrySetResult();
+                released.Task.Wait();
+            },
+        };
+        RaftNode node = await OpenAsync(machine);
+        try
+        {
+            Thread thread = await snapshotThread.Task.WaitAsync(RealCluster.Soon());
+            CancellationToken limit = RealCluster.Soon();
+            while (!stuck.Task.IsCompleted)
+            {
+                Task write = Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, limit));
+                await Task.WhenAny(write, stuck.Task);
+                limit.ThrowIfCancellationRequested();
+            }
+
+            await node.DisposeAsync();
+
+            await Wait.UntilAsync(() => !thread.IsAlive);
+        }
+        finally
+        {
+            released.SetResult();
+        }
+    }
+
     private async Task<RaftNode> OpenAsync(Machine machine, Func<long>? now = null)
     {
         HostSettings settings = RaftNode.SettingsFor(
