@@ -93,13 +93,15 @@ internal sealed partial record JobRecord
 
     /// <summary>
     /// Returns the record of the job as a worker claims it. This counts an attempt, unless the job continues after a
-    /// suspension, or runs only to be undone.
+    /// suspension, has passed its deadline, or runs only to be undone.
     /// </summary>
-    public JobRecord Begun(string worker, long workerId, int slot, DateTimeOffset now) =>
-        Overdue(now) with
+    public JobRecord Begun(string worker, long workerId, int slot, DateTimeOffset now)
+    {
+        JobRecord job = Overdue(now);
+        return job with
         {
             State = JobState.Running,
-            Attempts = Attempts + (WaitsFor is null && EndsAs is null ? 1 : 0),
+            Attempts = Attempts + (job.WaitsFor is null && job.EndsAs is null ? 1 : 0),
             DueAt = null,
             WaitsFor = null,
             WokenAt = null,
@@ -109,6 +111,7 @@ internal sealed partial record JobRecord
             WorkerId = workerId,
             Slot = slot,
         };
+    }
 
     /// <summary>Returns the record of a running job that goes back to its queue without using an attempt.</summary>
     public JobRecord GivenBack() =>

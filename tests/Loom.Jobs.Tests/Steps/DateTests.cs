@@ -40,8 +40,20 @@ internal sealed class DateTests
 
         Assert.That((job.State, job.Deadline, queue.Notes), Is.EqualTo((JobState.Dead, options.Deadline, "")));
         Assert.That(job.Error, Does.Contain("deadline"));
+        Assert.That(job.Attempts, Is.Zero);
         await queue.Test.RunJobsAsync(FromDays(15));
         Assert.That(queue.Keys, Is.Empty, "its retention ends, as that of any dead job");
+    }
+
+    // Usually the deadline's timer ends the job first, but a worker's claim can win that race.
+    [TestCase(-1, ExpectedResult = 1)]
+    [TestCase(0, ExpectedResult = 0)]
+    public int A_claim_counts_an_attempt_only_before_the_deadline(int secondsLate)
+    {
+        DateTimeOffset deadline = DateTimeOffset.UnixEpoch.AddDays(1);
+        JobRecord job = new() { State = JobState.Waiting, DeadlineAt = deadline };
+
+        return job.Begun("worker", workerId: 1, slot: 0, deadline.AddSeconds(secondsLate)).Attempts;
     }
 
     [Test]
