@@ -46,6 +46,11 @@ internal sealed class SharedLeases
         CancellationToken ct
     )
     {
+        if (timeToLive == Timeout.InfiniteTimeSpan)
+        {
+            return await write(LeaseId.None).ConfigureAwait(false);
+        }
+
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         for (int tries = 1; ; tries++)
         {

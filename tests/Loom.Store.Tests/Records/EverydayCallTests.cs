@@ -304,6 +304,22 @@ internal sealed class EverydayCallTests
     }
 
     [Test]
+    public async Task A_put_with_an_infinite_time_to_live_never_expires()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomMap<int, int> map = new(store, "m");
+        await map.PutAsync(1, 1, TimeSpan.FromMinutes(1));
+        await store.PutAsync("plain", 1, TimeSpan.FromMinutes(1));
+
+        await map.PutAsync(1, 2, Timeout.InfiniteTimeSpan);
+        await store.PutAsync("plain", 2, Timeout.InfiniteTimeSpan);
+
+        await store.PassAsync(node, TimeSpan.FromMinutes(2));
+        Assert.That(map.Get(1), Is.EqualTo(2));
+        Assert.That(await store.GetAsync<int>("plain"), Is.EqualTo(2));
+    }
+
+    [Test]
     public async Task Traces_show_queries_and_reruns_with_their_map()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
