@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using Loom.Platform;
+using Loom.Raft;
 using Loom.Store.State;
 using Loom.Store.Storage;
 using Loom.TestSupport;
@@ -20,6 +23,20 @@ internal sealed class CheckpointDamageTests
 
     [TearDown]
     public void TearDown() => Directory.Delete(root, recursive: true);
+
+    [Test]
+    public void A_state_header_of_a_newer_format_is_refused_although_its_checksum_matches()
+    {
+        (CheckpointFiles files, long index, _) = Specimen(6);
+        byte[] header = CheckpointFile.Decode("", File.ReadAllBytes(files.PathOf(new(index)))).Stored.State.ToArray();
+        BinaryPrimitives.WriteUInt16LittleEndian(header.AsSpan(4), 2);
+        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(8), Crc32C.OfHeader(header));
+
+        Assert.That(
+            () => StateHeader.Decode(header),
+            Throws.InstanceOf<RaftException>().With.Message.Contains("has format 2")
+        );
+    }
 
     [Test]
     public void Every_flipped_bit_of_a_checkpoint_file_is_found()
