@@ -16,12 +16,13 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthStatusRequest(),
             static (server, sent, options) => Of(server).AuthStatusAsync(sent, options),
-            response => new AuthStatus
-            {
-                Revision = calls.See(response.Header.Revision),
-                IsEnabled = response.Enabled,
-                AuthRevision = (long)response.AuthRevision,
-            },
+            (call, response) =>
+                new AuthStatus
+                {
+                    Revision = call.See(response.Header.Revision),
+                    IsEnabled = response.Enabled,
+                    AuthRevision = (long)response.AuthRevision,
+                },
             cancellationToken
         );
 
@@ -43,10 +44,11 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
 
     public async Task<AuthToken> AuthenticateAsync(string user, string password, CancellationToken cancellationToken)
     {
+        ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         Wire.AuthenticateResponse response = await Credentials
-            .AuthenticateAsync(calls.Core.Runner, calls.Begin(CallKind.Read, cancellationToken), user, password)
+            .AuthenticateAsync(calls.Core.Runner, call, user, password)
             .ConfigureAwait(false);
-        return new AuthToken { Revision = calls.See(response.Header.Revision), Text = response.Token };
+        return new AuthToken { Revision = call.See(response.Header.Revision), Text = response.Token };
     }
 
     /// <summary>
@@ -109,7 +111,8 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthUserGetRequest { Name = name },
             static (server, sent, options) => Of(server).UserGetAsync(sent, options),
-            response => new AuthNames { Revision = calls.See(response.Header.Revision), Names = [.. response.Roles] },
+            (call, response) =>
+                new AuthNames { Revision = call.See(response.Header.Revision), Names = [.. response.Roles] },
             cancellationToken
         );
 
@@ -117,7 +120,8 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthUserListRequest(),
             static (server, sent, options) => Of(server).UserListAsync(sent, options),
-            response => new AuthNames { Revision = calls.See(response.Header.Revision), Names = [.. response.Users] },
+            (call, response) =>
+                new AuthNames { Revision = call.See(response.Header.Revision), Names = [.. response.Users] },
             cancellationToken
         );
 
@@ -166,11 +170,12 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthRoleGetRequest { Role = name },
             static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
-            response => new AuthPermissions
-            {
-                Revision = calls.See(response.Header.Revision),
-                Permissions = [.. response.Perm.Select(Translate)],
-            },
+            (call, response) =>
+                new AuthPermissions
+                {
+                    Revision = call.See(response.Header.Revision),
+                    Permissions = [.. response.Perm.Select(Translate)],
+                },
             cancellationToken
         );
 
@@ -178,7 +183,8 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthRoleListRequest(),
             static (server, sent, options) => Of(server).RoleListAsync(sent, options),
-            response => new AuthNames { Revision = calls.See(response.Header.Revision), Names = [.. response.Roles] },
+            (call, response) =>
+                new AuthNames { Revision = call.See(response.Header.Revision), Names = [.. response.Roles] },
             cancellationToken
         );
 
@@ -217,11 +223,14 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
     private async Task<T> ReadAsync<TRequest, TResponse, T>(
         TRequest request,
         Rpc<TRequest, TResponse> rpc,
-        Func<TResponse, T> result,
+        Func<ClientCall, TResponse, T> result,
         CancellationToken token
     )
-        where TRequest : IMessage =>
-        result(await calls.CallAsync(CallKind.Read, request, rpc, token).ConfigureAwait(false));
+        where TRequest : IMessage
+    {
+        ClientCall call = calls.Begin(CallKind.Read, token);
+        return result(call, await calls.CallAsync(call, request, rpc).ConfigureAwait(false));
+    }
 
     private async Task<Revision> ChangeAsync<TRequest, TResponse>(
         TRequest request,
@@ -229,8 +238,10 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         Func<TResponse, Wire.ResponseHeader> header,
         CancellationToken token
     )
-        where TRequest : IMessage =>
-        calls.See(
-            header(await calls.CallAsync(CallKind.PlainWrite, request, rpc, token).ConfigureAwait(false)).Revision
-        );
+        where TRequest : IMessage
+    {
+        ClientCall call = calls.Begin(CallKind.PlainWrite, token);
+        TResponse response = await calls.CallAsync(call, request, rpc).ConfigureAwait(false);
+        return call.See(header(response).Revision);
+    }
 }

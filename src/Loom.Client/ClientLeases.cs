@@ -50,15 +50,13 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
 
     public async Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
     {
+        ClientCall call = calls.Begin(CallKind.Renewal, cancellationToken);
         Wire.LeaseKeepAliveResponse response = await calls
-            .CallAsync(
-                CallKind.Renewal,
-                new Wire.LeaseKeepAliveRequest { ID = id.Number },
-                static (server, request, options) => server.Data.RenewAsync(request, options),
-                cancellationToken
+            .CallAsync(call, new Wire.LeaseKeepAliveRequest { ID = id.Number }, static (server, request, options) =>
+                server.Data.RenewAsync(request, options)
             )
             .ConfigureAwait(false);
-        return new LeaseRenewal(calls.See(response.Header.Revision), id, TimeSpan.FromSeconds(response.TTL));
+        return new LeaseRenewal(call.See(response.Header.Revision), id, TimeSpan.FromSeconds(response.TTL));
     }
 
     public async Task<LeaseState> GetAsync(
@@ -67,18 +65,18 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
         CancellationToken cancellationToken = default
     )
     {
+        ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         Wire.LeaseTimeToLiveResponse response = await calls
             .CallAsync(
-                CallKind.Read,
+                call,
                 new Wire.LeaseTimeToLiveRequest { ID = id.Number, Keys = includeKeys },
                 static (server, request, options) =>
-                    new Wire.Lease.LeaseClient(server.Invoker).LeaseTimeToLiveAsync(request, options),
-                cancellationToken
+                    new Wire.Lease.LeaseClient(server.Invoker).LeaseTimeToLiveAsync(request, options)
             )
             .ConfigureAwait(false);
         return new LeaseState
         {
-            Revision = calls.See(response.Header.Revision),
+            Revision = call.See(response.Header.Revision),
             Id = id,
             Exists = response.GrantedTTL > 0,
             Remaining = TimeSpan.FromSeconds(Math.Max(0, response.TTL)),
@@ -89,17 +87,14 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
 
     public async Task<LeaseList> ListAsync(CancellationToken cancellationToken = default)
     {
+        ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         Wire.LeaseLeasesResponse response = await calls
-            .CallAsync(
-                CallKind.Read,
-                new Wire.LeaseLeasesRequest(),
-                static (server, request, options) =>
-                    new Wire.Lease.LeaseClient(server.Invoker).LeaseLeasesAsync(request, options),
-                cancellationToken
+            .CallAsync(call, new Wire.LeaseLeasesRequest(), static (server, request, options) =>
+                new Wire.Lease.LeaseClient(server.Invoker).LeaseLeasesAsync(request, options)
             )
             .ConfigureAwait(false);
         return new LeaseList(
-            calls.See(response.Header.Revision),
+            call.See(response.Header.Revision),
             [.. response.Leases.Select(lease => new LeaseId(lease.ID))]
         );
     }

@@ -266,15 +266,15 @@ public sealed class LoomClient : ILoomStore
     /// <inheritdoc/>
     public async ValueTask<Revision> RevisionAtAsync(DateTimeOffset time, CancellationToken cancellationToken = default)
     {
+        ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         RevisionAtResponse response = await calls
             .CallAsync(
-                CallKind.Read,
+                call,
                 new RevisionAtRequest { Date = time.ToUnixTimeMilliseconds() },
-                static (server, request, options) => server.Data.RevisionAtAsync(request, options),
-                cancellationToken
+                static (server, request, options) => server.Data.RevisionAtAsync(request, options)
             )
             .ConfigureAwait(false);
-        return calls.See(response.Revision);
+        return call.See(response.Revision);
     }
 
     /// <inheritdoc/>
@@ -297,17 +297,17 @@ public sealed class LoomClient : ILoomStore
     /// <inheritdoc/>
     public async ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default)
     {
+        ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         InfoResponse response = await calls
             .CallAsync(
-                CallKind.Read,
-                new InfoRequest { MinRevision = calls.Core.Seen.Number },
-                static (server, request, options) => server.Data.InfoAsync(request, options),
-                cancellationToken
+                call,
+                new InfoRequest { MinRevision = call.History.Seen.Number },
+                static (server, request, options) => server.Data.InfoAsync(request, options)
             )
             .ConfigureAwait(false);
         return new StoreInfo
         {
-            Revision = calls.See(response.Revision),
+            Revision = call.See(response.Revision),
             Epoch = response.Epoch,
             ClusterTime = TimeSpan.FromMicroseconds(response.ClusterMicroseconds),
             Datacenter = calls.Core.Settings.Datacenter ?? "",

@@ -29,6 +29,19 @@ internal sealed class ConnectionTests
     }
 
     [Test]
+    public async Task A_revision_from_before_a_restore_does_not_hold_up_the_reads_after_it()
+    {
+        await using LoomClient client = SharedCluster.Follower.Connect();
+        ClientCall call = client.Calls.Begin(CallKind.Read, CancellationToken.None);
+
+        // Another call learns of the restore just before this one records the revision of its response.
+        client.Calls.Core.Servers.Leave(call.History, call.History.Cluster, position: null, "The cluster was restored");
+        call.See(1_000_000_000);
+
+        await Assert.ThatAsync(async () => await client.GetAsync(NewKey()), Throws.Nothing);
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task A_quiet_watch_goes_on_at_another_server_although_its_last_event_is_compacted()
     {

@@ -33,7 +33,18 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         Rpc<TRequest, TResponse> rpc,
         CancellationToken token
     )
-        where TRequest : IMessage => core.Runner.RunAsync(Begin(kind, token), credentials, request, rpc);
+        where TRequest : IMessage => CallAsync(Begin(kind, token), request, rpc);
+
+    /// <summary>
+    /// Runs a unary RPC for a call from <see cref="Begin"/>. Use it if the response has a revision, and pass that to
+    /// <see cref="ClientCall.See"/>.
+    /// </summary>
+    public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
+        ClientCall call,
+        TRequest request,
+        Rpc<TRequest, TResponse> rpc
+    )
+        where TRequest : IMessage => core.Runner.RunAsync(call, credentials, request, rpc);
 
     /// <summary>
     /// Runs an administrative RPC, whose request is small. If <paramref name="timeout"/> is null, the client's request
@@ -101,13 +112,6 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             );
     }
 
-    /// <summary>Records the revision of a response as seen by the client, and returns it.</summary>
-    public Revision See(long revision)
-    {
-        core.Seen.Raise(revision);
-        return new Revision(revision);
-    }
-
     public void ThrowIfDisposed()
     {
         if (core.Servers.IsClosed && !isView)
@@ -126,7 +130,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
                 server.Data.WriteAsync(sent, options)
             )
             .ConfigureAwait(false);
-        call.History.Seen.Raise(response.Revision);
+        call.See(response.Revision);
         return response;
     }
 
@@ -160,7 +164,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
                 server.Data.ReadAsync(sent, options)
             )
             .ConfigureAwait(false);
-        call.History.Seen.Raise(response.Revision);
+        call.See(response.Revision);
         return response;
     }
 }

@@ -74,6 +74,16 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     public ClientCall Step() => new(CallKind.Read, history, Left, token) { MayRetry = MayRetry };
 
     /// <summary>
+    /// Records the revision of this call's response as seen, and returns it. It counts only in the call's own history,
+    /// because reads after a restore would wait for a revision that the cluster no longer has.
+    /// </summary>
+    public Revision See(long revision)
+    {
+        History.Seen.Raise(revision);
+        return new Revision(revision);
+    }
+
+    /// <summary>
     /// Records that this write may have been applied (<see cref="IsInDoubt"/>), because the server may have received
     /// the request and the response is lost. It does nothing for a read.
     /// </summary>
