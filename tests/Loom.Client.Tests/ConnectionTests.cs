@@ -31,7 +31,7 @@ internal sealed class ConnectionTests
     [Test]
     public async Task A_revision_from_before_a_restore_does_not_hold_up_the_reads_after_it()
     {
-        await using LoomClient client = SharedCluster.Follower.Connect();
+        await using LoomClient client = SharedServers.Follower.Connect();
         ClientCall call = client.Calls.Begin(CallKind.Read, CancellationToken.None);
 
         // Another call learns of the restore just before this one records the revision of its response.

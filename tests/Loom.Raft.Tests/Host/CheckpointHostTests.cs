@@ -143,8 +143,8 @@ public sealed class CheckpointHostTests
         RaftNode node = await OpenAsync(machine);
         try
         {
-            Thread thread = await snapshotThread.Task.WaitAsync(RealCluster.Soon());
-            CancellationToken limit = RealCluster.Soon();
+            Thread thread = await snapshotThread.Task.WaitAsync(RaftCalls.Soon());
+            CancellationToken limit = RaftCalls.Soon();
             while (!stuck.Task.IsCompleted)
             {
                 Task write = Swallow(async () => await node.ProposeAsync(new byte[] { 1 }, limit));
