@@ -83,7 +83,7 @@ internal sealed class LoomDirectoryTests
         await using LoomStore store = await OpenAsync();
         LoomException refusal = Assert.Throws<LoomException>(() => LoomDirectory.Verify(data))!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.CannotOpen));
-        Assert.That(refusal.InnerException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
+        Assert.That(refusal.InnerException as RaftException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
     }
 
     [Test]

@@ -119,9 +119,9 @@ internal sealed class LoomRecoveryTests
     {
         await using LoomStore store = await OpenAsync(data);
         LoomException refusal = Assert.Throws<LoomException>(() => LoomRecovery.Examine(data))!;
-        Assert.That(refusal.InnerException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
+        Assert.That(refusal.InnerException as RaftException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
         Assert.That(
-            (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, At(made))))!.InnerException,
+            (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, At(made))))!.InnerException as RaftException,
             Has.Property(nameof(RaftException.IsDirectoryInUse)).True
         );
     }
