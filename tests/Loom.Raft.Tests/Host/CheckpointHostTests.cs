@@ -118,6 +118,7 @@ public sealed class CheckpointHostTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_close_ends_the_snapshot_thread_although_the_applier_is_stuck()
     {
         // A thread inherits this value from the code that starts it, and then calls the handler.
