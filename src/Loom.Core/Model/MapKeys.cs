@@ -77,9 +77,6 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public KeyRange Processes => KeyRange.Prefix(Join("/.processes/"u8));
 
-    /// <summary>The pending marks of all indexes.</summary>
-    public KeyRange AllPending => KeyRange.Prefix(Join("/i/.pending/"u8));
-
     public byte[] Version => Join("/.version"u8);
 
     /// <summary>

@@ -81,13 +81,6 @@ internal static class AppliedSection
         return (BinaryPrimitives.ReadUInt128LittleEndian(bytes[1..]), clusterTime);
     }
 
-    /// <summary>
-    /// Returns the cluster time in the bytes that the applier has saved beside a checkpoint or a snapshot, after
-    /// checking that all of them can be decoded.
-    /// </summary>
-    /// <exception cref="RaftException">The section is damaged, or a newer version wrote it.</exception>
-    public static long ClusterTimeOf(ReadOnlySpan<byte> bytes) => Decode(bytes, new SessionTable()).ClusterTime;
-
     private static RaftException Damaged(string what) =>
         RaftException.Corruption(
             $"the sessions beside the state cannot be read: {what}. Let this member take its state from another one: move its data directory away and start it again"
