@@ -121,7 +121,8 @@ internal sealed class LoomRecoveryTests
         LoomException refusal = Assert.Throws<LoomException>(() => LoomRecovery.Examine(data))!;
         Assert.That(refusal.InnerException as RaftException, Has.Property(nameof(RaftException.IsDirectoryInUse)).True);
         Assert.That(
-            (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, At(made))))!.InnerException as RaftException,
+            (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, At(made))))!.InnerException
+                as RaftException,
             Has.Property(nameof(RaftException.IsDirectoryInUse)).True
         );
     }
