@@ -367,8 +367,9 @@ public sealed class TransferTests
         cluster["m1"].Fetcher.Want(900);
         Assert.That(() => cluster["m1"].Fetcher.Progress?.ReceivedBytes, Is.GreaterThan(Megabyte).After(60_000, 5));
         Assert.That(cluster["m1"].Fetcher.Progress!.SourceId, Is.EqualTo(TransferKind.IdOf(2)));
+        TransferMember receiver = cluster["m1"];
         await Task.Run(async () => await cluster.DisposeAsync()).WaitAsync(Wait.Timeout);
-        Assert.That(cluster["m1"].Begun.Single().Disposed);
+        Assert.That(receiver.Begun.Single().Disposed);
     }
 
     private static byte[] RandomBytes(int count)
