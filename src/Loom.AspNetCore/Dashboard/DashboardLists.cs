@@ -88,7 +88,8 @@ internal sealed class DashboardLists(ILoomReplica store)
     }
 
     /// <summary>
-    /// Returns each lock or election that the caller may read, with its first claims. The oldest claim is the holder.
+    /// Returns each lock or election that the caller may read, with its holder, the number of waiters, and the keys of
+    /// the first waiters. The holder is the one with the oldest key.
     /// </summary>
     public async Task<JsonObject> LocksAsync(DashboardCall call)
     {

@@ -63,7 +63,10 @@ internal sealed class ClusterView
 
     public IReadOnlyList<Examined> Examined { get; }
 
-    /// <summary>The members from which no examined member has a sign of life.</summary>
+    /// <summary>
+    /// The members that sent no report to <c>loom doctor</c>, and from which the members that did report have no sign
+    /// of life.
+    /// </summary>
     public IReadOnlyList<ExaminedMember> Down { get; }
 
     /// <summary>

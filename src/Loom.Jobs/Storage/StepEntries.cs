@@ -42,8 +42,9 @@ internal sealed class StepEntries
     public bool HasBegunUndo { get; private set; }
 
     /// <summary>
-    /// How far the workflow has come before: the last result that it had received when it made any recorded call (the
-    /// greatest <see cref="StepRecord.After"/>). It is null if no call is recorded.
+    /// How far the runs of the workflow have come so far: the position of the last result that it had received when it
+    /// called any recorded step, wait or child (the greatest <see cref="StepRecord.After"/>). It is null if no call is
+    /// recorded.
     /// </summary>
     public StepOrder? LastAfter { get; private set; }
 

@@ -135,8 +135,9 @@ internal sealed class PeerResponses(
         cluster.Current.Find(peer)?.Label ?? response.Self.Name;
 
     /// <summary>
-    /// Returns an explanation if a member of this cluster has responded with a directory that has not formed, and
-    /// otherwise null. That peer's own refusal is only a consequence, and would mislead an operator.
+    /// Returns an explanation if a member of this cluster has responded with a data directory that belongs to no
+    /// cluster yet, because it is new or was emptied, and otherwise null. The reason that this peer gives for refusing
+    /// the handshake is only a consequence of that, and would mislead an operator.
     /// </summary>
     private string? WhyUnformed(MemberId peer, HelloResponse response)
     {

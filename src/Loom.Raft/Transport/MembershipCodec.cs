@@ -3,7 +3,9 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Encodes and decodes membership changes and their outcomes, for the forward channel:
+/// Encodes and decodes the membership changes that a member forwards to the leader, and their outcomes. The <c>tag</c>
+/// pairs an outcome with its request, <c>since</c> is the log index of the configuration that was committed when the
+/// caller asked, and <c>risk</c> is the caller's reason for accepting a risky change:
 /// <code>
 /// change  = term i64 | tag u64 | since i64 | risk text (empty: none) | count u32
 ///           { kind u8 | id u64 | name text | datacenter text | role u8 | peer URLs texts }*

@@ -36,7 +36,10 @@ internal sealed record ObserverClockReport
 
     public string Name { get; set; } = "";
 
-    /// <summary>How far the observer's date is ahead of the cluster's.</summary>
+    /// <summary>
+    /// How far the wall clock of the observer (a replica that is not a member) is ahead of the date and time on which
+    /// the cluster has agreed.
+    /// </summary>
     public double AheadMilliseconds { get; set; }
 
     /// <summary>

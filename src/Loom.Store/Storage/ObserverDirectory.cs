@@ -18,7 +18,10 @@ internal sealed class ObserverDirectory : IDisposable
 
     private readonly DirectoryLock held;
 
-    /// <summary>Creates and locks a new folder, and deletes those that crashed observers have left.</summary>
+    /// <summary>
+    /// Creates and locks a new folder for the records of an observer (a replica that is not a member), and deletes the
+    /// folders that crashed observers have left.
+    /// </summary>
     /// <param name="dataDirectory">The value of the option DataDirectory. If it is the default, the system's temporary
     /// directory is used.</param>
     /// <exception cref="RaftException">CannotOpen: the folder cannot be created.</exception>

@@ -278,8 +278,8 @@ internal sealed class RecordAddresses
         public long Id;
 
         /// <summary>
-        /// The record's address in the high bits, and the low 16 bits of its sub revision. It is 0 if the slot was
-        /// never used.
+        /// The record's address in the high bits, and the low 16 bits of its sub revision (its position among the
+        /// changes of one revision). It is 0 if the slot was never used.
         /// </summary>
         public long Word;
     }

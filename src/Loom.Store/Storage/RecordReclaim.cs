@@ -239,9 +239,10 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>
-    /// Appends dummy records until the record log reaches beyond the address <paramref name="end"/>, because FASTER
-    /// cannot skip a part of its log. Each is a piece of a large record of revision 1, which never has a real record.
-    /// So a start and the reclaiming treat it like any piece whose record was compacted.
+    /// Appends dummy records until the record log reaches beyond the address <paramref name="end"/>, because the
+    /// storage library FASTER cannot skip a part of its log. Large records are stored in several pieces, and each dummy
+    /// looks like such a piece of revision 1, which never has a real record. So startup and the freeing of disk space
+    /// treat it like any piece whose record was compacted.
     /// </summary>
     private void FillUpTo(IRecordOwner whose, long end)
     {

@@ -47,8 +47,8 @@ internal sealed class AwaitedEntries(CoreState state)
     }
 
     /// <summary>
-    /// Remembers which of the newly appended entries must reach each holder of a read lease before they commit. Call it
-    /// before the leader sends them.
+    /// Remembers which of the newly appended entries must reach each holder of a read lease before they commit, because
+    /// such a member serves linearizable reads without asking the leader. Call it before the leader sends them.
     /// </summary>
     public void Note(ReadOnlySpan<Entry> entries)
     {

@@ -1,6 +1,9 @@
 namespace Loom.Raft.Consensus.ReadLeases;
 
-/// <summary>Keeps a member that has delayed writes from getting another read lease for a while (rule G6).</summary>
+/// <summary>
+/// Keeps a member from getting another read lease for a while, after writes had to wait too long for it (rule G6). A
+/// read lease lets a member serve linearizable reads without asking the leader, so writes must wait for its holder.
+/// </summary>
 /// <remarks>
 /// The first backoff lasts 10 lease durations, and each further one twice as long, up to 300. It starts at 10 again
 /// once the member has gone 300 durations without a backoff.
