@@ -124,6 +124,22 @@ internal sealed class Pending
     public bool NoOpenAttempt => current.Tag == 0 && !lost && (earlier is null || earlier.Count == 0);
 
     /// <summary>
+    /// Throws if the body no longer matches its checksum, which stops this replica (rule L10). No intact copy exists
+    /// for a retry, and memory that has changed one write cannot be trusted with the next. A proposal that has no body
+    /// yet passes.
+    /// </summary>
+    public void ThrowIfDamaged()
+    {
+        if (!Body.IsEmpty && !Envelope.Verify(Kind, Body.Span, out string problem))
+        {
+            throw new RaftException(
+                RaftErrorCode.Failed,
+                $"A write was damaged in the memory of this process ({problem}). The damaged bytes were not applied. Check the memory of this machine, and start the process again."
+            );
+        }
+    }
+
+    /// <summary>
     /// Starts another attempt to get this proposal into the log, which the leader's response names by
     /// <paramref name="tag"/>. Returns the tag of an older attempt that was forgotten to make room, or 0.
     /// </summary>

@@ -179,6 +179,12 @@ internal sealed class Proposer
     /// </summary>
     private void OnRefused(long now, Pending pending, ProposalRefusal refusal)
     {
+        if (refusal == ProposalRefusal.Invalid)
+        {
+            // A retry helps only if the damage happened on the way to the leader.
+            pending.ThrowIfDamaged();
+        }
+
         if (pending.NoOpenAttempt && pending.Kind != EntryKind.OpenSession)
         {
             if (pending.Request is null)

@@ -207,6 +207,8 @@ internal sealed class UnsettledProposals(
         );
         if (withdraws)
         {
+            // The body gets a new checksum below, which would hide any damage.
+            pending.ThrowIfDamaged();
             request.Withdraw(part);
             if (!pending.Body.IsEmpty)
             {
@@ -260,6 +262,13 @@ internal sealed class UnsettledProposals(
     /// </remarks>
     public void RestartSession()
     {
+        // Each body will get a new checksum, which would hide any damage. Check all of them before the first one moves,
+        // so that a failure still finds every caller.
+        for (long number = numbered.Floor; number < numbered.Next; number++)
+        {
+            numbered.Find(number)?.ThrowIfDamaged();
+        }
+
         opening.End();
         drained.Clear();
         numbered.DrainTo(drained);

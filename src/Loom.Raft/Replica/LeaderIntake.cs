@@ -47,7 +47,6 @@ internal sealed class LeaderIntake(
             return;
         }
 
-        RefuseDamagedLocal(now);
         if (Gather(out ProposalResponse[][] receipts) is { } propose)
         {
             foreach (ProposalResponse response in consensus.Step(now, propose).Proposals)
@@ -57,23 +56,6 @@ internal sealed class LeaderIntake(
         }
 
         Finish(receipts);
-    }
-
-    /// <summary>
-    /// Refuses this member's own proposals whose checksum does not match, and removes them from <see cref="Local"/>. A
-    /// body may wait in memory through a whole election. If a damaged one were committed, no member could apply it.
-    /// </summary>
-    private void RefuseDamagedLocal(long now)
-    {
-        for (int i = Local.Count - 1; i >= 0; i--)
-        {
-            Pending pending = Local[i];
-            if (!Envelope.Verify(pending.Kind, pending.Body.Span, out _))
-            {
-                Local.RemoveAt(i);
-                proposer.OnResponseHere(now, pending, new ProposalResponse(0, ProposalRefusal.Invalid, 0, 0));
-            }
-        }
     }
 
     /// <summary>
@@ -107,6 +89,8 @@ internal sealed class LeaderIntake(
 
         foreach (Pending pending in Local)
         {
+            // A body may wait in memory through a whole election. No member could apply a damaged one.
+            pending.ThrowIfDamaged();
             origin.Add(self, pending.Count);
             items.Add(new ProposalItem((ulong)items.Count, pending.Kind, pending.Body));
         }

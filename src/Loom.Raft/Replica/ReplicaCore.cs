@@ -187,13 +187,21 @@ internal sealed class ReplicaCore
     public ReplicaEffects Step(long now, ReadOnlySpan<ReplicaEvent> events)
     {
         effects.Clear();
-        try
+        foreach (ReplicaEvent one in events)
         {
-            foreach (ReplicaEvent one in events)
+            // Go on after a failure, because the callers of the later events must get a result too.
+            try
             {
                 Take(now, one);
             }
+            catch (Exception error)
+            {
+                Fail(error);
+            }
+        }
 
+        try
+        {
             if (effects.Failure is null)
             {
                 Advance(now);

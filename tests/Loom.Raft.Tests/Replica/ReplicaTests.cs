@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
@@ -51,32 +50,6 @@ public sealed class ReplicaTests
         cluster.Run(5);
         Assert.That(node.CompletionOf(request)?.Succeeded, Is.True);
         Assert.That(node.Machine.Seen, Does.Contain(5), "read your writes");
-    }
-
-    // L10. Each follower has a damaged and an intact write waiting, so it does not matter which one is elected.
-    [Test]
-    public void A_new_leader_does_not_append_its_own_write_that_was_damaged_while_it_waited()
-    {
-        ReplicaCluster cluster = new(3);
-        ReplicaNode oldLeader = cluster.WaitForLeader();
-        List<ReplicaNode> followers = [.. cluster.Nodes.Where(node => node != oldLeader)];
-        followers.ForEach(cluster.Settle);
-        cluster.Kill(oldLeader);
-        List<(ReplicaNode Node, ProposalRequest Damaged, ProposalRequest Intact)> writes = [];
-        foreach (ReplicaNode node in followers)
-        {
-            ProposalRequest damaged = node.Propose(100 + node.Number, milliseconds: 5_000);
-            MemoryMarshal.AsMemory(damaged.Pending!.Body).Span[^1] ^= 1;
-            writes.Add((node, damaged, node.Propose(200 + node.Number)));
-        }
-
-        cluster.Run(10_000);
-
-        foreach ((ReplicaNode node, ProposalRequest damaged, ProposalRequest intact) in writes)
-        {
-            Assert.That(node.CompletionOf(damaged)?.Succeeded, Is.False);
-            Assert.That(node.CompletionOf(intact)?.Succeeded, Is.True);
-        }
     }
 
     [Test]
