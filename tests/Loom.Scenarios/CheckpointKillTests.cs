@@ -12,6 +12,7 @@ namespace Loom.Scenarios;
 /// of what was under way either. By default the test ends when a kill has struck inside of a checkpoint;
 /// LOOM_ROUNDS=50: fifty kills.
 /// </summary>
+[NonParallelizable] // It aims a kill at a few milliseconds.
 public sealed class CheckpointKillTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -20,6 +21,7 @@ public sealed class CheckpointKillTests
     public async Task Acknowledged_writes_survive_kill_9_in_the_middle_of_a_checkpoint()
     {
         int kills = TestRun.Rounds;
+        int wantedInside = Math.Max(1, kills / 5);
         int seed = Environment.TickCount;
         Random random = new(seed);
         using ProcessCluster cluster = await Clusters.OneAsync(["--snapshot-count", "200"]);
@@ -30,7 +32,7 @@ public sealed class CheckpointKillTests
         SortedDictionary<string, int> struck = new(StringComparer.Ordinal);
         int[] checkedBefore = OwnedKeys.Nothing;
         int round = 0;
-        for (; round < kills || (struck.Count == 0 && round < kills + 10); round++)
+        for (; round < kills || (struck.Values.Sum() < wantedInside && round < kills + 20); round++)
         {
             int before = keys.Acknowledged;
             await KillInsideAsync(node, watch, random.NextDouble());
@@ -54,7 +56,7 @@ public sealed class CheckpointKillTests
         );
         Assert.That(
             struck.Values.Sum(),
-            Is.GreaterThanOrEqualTo(Math.Max(1, round / 5)),
+            Is.GreaterThanOrEqualTo(wantedInside),
             "too few kills struck inside of a checkpoint to prove anything"
         );
     }

@@ -12,6 +12,7 @@ namespace Loom.Scenarios;
 /// through them. The datacenter's members die; traffic moves to the others, no acknowledged write is lost, reads see
 /// it, a watch goes on without a gap; the members come back, and traffic with them.
 /// </summary>
+[NonParallelizable] // It gives the load balancer one second.
 public sealed class HaproxyTests
 {
     private const string Home = "east";

@@ -8,6 +8,7 @@ namespace Loom.Scenarios;
 
 /// <summary>Members that are sick but not dead (N7): no probe is green, each names the cause, and callers go elsewhere.</summary>
 [Category(Tier.Slow)]
+[NonParallelizable] // An election on a busy machine would end the faults that these tests set up.
 public sealed class SickMemberTests
 {
     [Test]
@@ -102,7 +103,20 @@ public sealed class SickMemberTests
         await sick.UntilProbeSaysAsync($"The link to {leader.Name}");
         await observer.PutAsync("a", "2");
 
-        Assert.That((await DoctorAsync(cluster)).Output, Does.Contain("writes-stalled").And.Contain("large packets"));
+        // The member reports the stall only while a write waits, and the client's write has a timeout.
+        async Task<string> DiagnoseAsync()
+        {
+            if (stuck.IsCompleted)
+            {
+                stuck = client.PutAsync("large", new string('x', 3000));
+            }
+
+            return (await DoctorAsync(cluster)).Output;
+        }
+
+        await Wait.UntilAsync(DiagnoseAsync, report =>
+            report.Contains("writes-stalled") && report.Contains("large packets")
+        );
         await sick.WaitUntilSaysAsync("This member is not ready");
         relays[leader].DropLargePacketsOf(0);
         await ((Task)stuck).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -97,7 +97,9 @@ internal sealed class PasswordHashesTests
                     .Where(thread => thread.Nice > usual)
                     .Select(thread => thread.Name)
             );
-            await Task.Delay(5);
+
+            // Each look reads hundreds of files, and takes the processor from the very hash that it waits for.
+            await Task.WhenAny(hash, Task.Delay(yielding.Count == 0 ? 5 : 500));
         }
 
         Assert.That(yielding, Is.EqualTo((string[])["loom password"]));

@@ -12,8 +12,10 @@ namespace Loom.Page.Tests.Support;
 [Category(Tier.Slow)]
 internal abstract class BrowserTest
 {
-    private const string Chromium = "/usr/bin/chromium";
+    // The headless shell is the same engine without the browser's own user interface, which costs CPU for each tab.
+    private const string HeadlessShell = "/usr/bin/chromium-headless-shell";
 
+    private static readonly string Chromium = File.Exists(HeadlessShell) ? HeadlessShell : "/usr/bin/chromium";
     private static readonly Lazy<Task<(IPlaywright Driver, IBrowser Browser)>> Shared = new(LaunchAsync);
     private readonly ConcurrentQueue<string> faults = [];
     private IBrowserContext? context;
