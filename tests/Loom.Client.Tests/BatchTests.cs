@@ -22,6 +22,18 @@ internal sealed class BatchTests
 
     private int Requests => server.Calls - requestsBefore;
 
+    /// <summary>
+    /// The first batch of a process waits for the JIT compiler. If that delays a ping too, the client retries its calls,
+    /// and a test would count the retries as requests.
+    /// </summary>
+    [OneTimeSetUp]
+    public static async Task WarmUpAsync()
+    {
+        await using LoomClient first = SharedServers.Follower.Connect();
+        await first.PutAsync("warm-up", "1");
+        await Together(first, () => Task.WhenAll(first.GetAsync("warm-up").AsTask(), first.DeleteAsync("warm-up")));
+    }
+
     [SetUp]
     public async Task ConnectAsync()
     {

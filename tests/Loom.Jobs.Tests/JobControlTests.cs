@@ -154,6 +154,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Jobs_share_entries()
     {
         await using RunningQueue queue = new();

@@ -132,6 +132,7 @@ internal sealed class JobKeyTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_large_payload_follows_its_job_through_replace_and_retry_and_leaves_no_key(
         [Values(JobState.Done, JobState.Dead, JobState.Cancelled)] JobState end
     )

@@ -37,6 +37,7 @@ internal sealed class JobLimitTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_more_jobs_run_than_the_queue_allows([Values(1, 5)] int limit)
     {
         await using RunningQueue queue = new RunningQueue().Start(3);

@@ -56,6 +56,7 @@ internal sealed class JobListTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_list_is_newest_first_over_several_pages_and_has_each_job_of_a_large_revision_once(
         [Values(1, 100, 1400)] int inRevision
     )

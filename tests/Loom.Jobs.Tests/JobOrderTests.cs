@@ -54,6 +54,7 @@ internal sealed class JobOrderTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_order_holds_after_the_death_of_a_worker([Values(1, 2)] int deaths)
     {
         await using RunningQueue queue = new();

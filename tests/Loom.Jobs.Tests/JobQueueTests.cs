@@ -176,6 +176,7 @@ internal sealed class JobQueueTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_list_has_every_job_once_with_its_state_over_several_pages_and_queues_are_apart()
     {
         await using LoomTestStore test = new();

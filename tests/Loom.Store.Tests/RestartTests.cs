@@ -165,6 +165,7 @@ internal sealed class RestartTests
     // Goal: a file operation that fails during an open is CannotOpen, whichever thread meets it. Method: a directory
     // stands where the log wants a file; then the disk of the records fails while the log is replayed.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_file_operation_that_fails_during_an_open_says_what_to_do([Values] bool inTheLog)
     {
         LoomOptions options = new() { DataDirectory = Path.Combine(root, "live") };

@@ -28,6 +28,7 @@ internal sealed class DotnetEtcdTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_same_over_mutual_tls()
     {
         using CertificateFolder folder = new();
@@ -138,6 +139,7 @@ internal sealed class DotnetEtcdTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_election_has_one_leader_and_observers_see_the_change()
     {
         await using ServedNode node = await ServedNode.StartAsync();

@@ -134,6 +134,7 @@ internal sealed class EtcdctlTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Alarms_are_listed_and_disarmed()
     {
         // Only the library can raise Loom's own alarm, so this node runs in the test's process.
@@ -164,6 +165,7 @@ internal sealed class EtcdctlTests
     /// <summary>With a scheme, 3.4's per-endpoint calls send the whole URL as the request's authority.</summary>
     [TestCase("")]
     [TestCase("/")]
+    [Category(Tier.Slow)]
     public void An_endpoint_may_be_a_url(string path)
     {
         string url = $"http://{node.Endpoint}{path}";

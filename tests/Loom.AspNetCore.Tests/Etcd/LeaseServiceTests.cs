@@ -28,6 +28,7 @@ internal sealed class LeaseServiceTests
 
     /// <summary>Go's client keeps one stream for all its leases, and sends without waiting for responses.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Many_renewals_on_one_stream_are_answered_in_their_order()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -65,6 +66,7 @@ internal sealed class LeaseServiceTests
     /// </summary>
     [Test]
     [Repeat(5)]
+    [Category(Tier.Slow)]
     public async Task A_node_that_stops_ends_a_stream_of_renewals()
     {
         await using TestNode node = await TestNode.StartAsync();

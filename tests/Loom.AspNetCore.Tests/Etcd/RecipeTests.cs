@@ -64,6 +64,7 @@ internal sealed class RecipeTests
     /// stays.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Calls_that_share_a_claim_do_not_take_it_from_each_other([Values] bool firstGivesUp)
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -308,6 +308,7 @@ internal sealed class WatchTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Streams_that_their_clients_abandon_are_freed()
     {
         await using TestNode node = await TestNode.StartAsync();

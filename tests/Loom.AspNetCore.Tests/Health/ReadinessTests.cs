@@ -26,6 +26,7 @@ internal sealed class ReadinessTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_probe_is_ready_once_the_host_begins_to_stop()
     {
         await using WebMember member = await StartReadyAsync();

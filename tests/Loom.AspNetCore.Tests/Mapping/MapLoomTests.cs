@@ -93,6 +93,7 @@ internal sealed class MapLoomTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_short_circuit_passes_a_redirection_to_https()
     {
         await using WebMember member = new("HTTPS_PORT=443");

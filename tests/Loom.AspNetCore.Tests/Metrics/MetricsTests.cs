@@ -9,6 +9,7 @@ using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Metrics;
 
@@ -50,6 +51,7 @@ internal sealed partial class MetricsTests
     ];
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_node_of_its_own_has_every_name_and_counts_right()
     {
         string directory = Directory.CreateTempSubdirectory("loom-metrics-").FullName;

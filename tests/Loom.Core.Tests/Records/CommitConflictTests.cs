@@ -55,6 +55,7 @@ internal sealed class CommitConflictTests
     [TestCase("index", "change 20", 2)]
     [TestCase("index", "add 55", 1)]
     [TestCase("jobs", "enqueue", 2)]
+    [Category(Tier.Slow)]
     public async Task The_function_runs_again_exactly_if_what_it_read_has_changed(string read, string change, int runs)
     {
         foreach (string way in (string[])["store", "fence", "complete", "heartbeat"])

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Records;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
 
@@ -85,6 +86,7 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task So_many_calls_wait_for_a_key_and_no_more()
     {
         Hold();

@@ -14,6 +14,7 @@ internal sealed class SharedLeaseTests
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Six_thousand_processes_that_overwrite_one_key_leave_one_lease()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

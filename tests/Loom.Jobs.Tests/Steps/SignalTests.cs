@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -48,6 +49,7 @@ public sealed class SignalTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_signal_that_cannot_be_read_is_named_and_leaves_the_timeout_in_force()
     {
         await using StepQueue queue = new(job => job.WaitForSignalAsync<Approval>(FromHours(1)));
@@ -145,6 +147,7 @@ public sealed class SignalTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_signal_starts_its_job_and_none_is_lost_when_that_job_ends()
     {
         await using StepQueue queue = new();
@@ -168,6 +171,7 @@ public sealed class SignalTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_job_with_too_many_unread_signals_takes_more_when_it_has_read_some()
     {
         await using StepQueue queue = new(async job =>

@@ -9,6 +9,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class StopTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_descendant_begins_after_a_cancel([Values] bool hasMiddle)
     {
         await using StepQueue queue = new();

@@ -186,6 +186,7 @@ public sealed class WaitTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_signal_is_lost_that_races_with_the_job_leaving_its_worker()
     {
         await using StepQueue queue = new(AwaitApprovalAsync);

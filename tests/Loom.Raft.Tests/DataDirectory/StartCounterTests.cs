@@ -71,6 +71,7 @@ public sealed class StartCounterTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Every_flipped_bit_and_every_cut_is_damage()
     {
         SimulatedDisk disk = Disk();

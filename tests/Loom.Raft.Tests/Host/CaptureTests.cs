@@ -118,6 +118,7 @@ public sealed class CaptureTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_failed_says_so()
     {
         await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("alone");

@@ -38,6 +38,7 @@ public sealed class CheckpointHostTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_checkpoint_that_fails_ends_the_replica_and_none_is_taken_at_its_close()
     {
         Machine machine = new() { Answer = completed => completed(new IOException("no space left")) };

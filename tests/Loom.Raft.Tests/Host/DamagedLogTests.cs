@@ -11,6 +11,7 @@ internal sealed class DamagedLogTests
     private static readonly string[] Names = ["east", "west", "south"];
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task All_members_start_with_damaged_logs_and_lose_nothing()
     {
         await using InProcessCluster<RaftNode> cluster = await WrittenAsync();

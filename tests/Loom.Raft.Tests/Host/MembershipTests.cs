@@ -245,6 +245,7 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_removes_itself_hears_that_it_is_done()
     {
         await using InProcessCluster<RaftNode> cluster = await OfThreeAsync();

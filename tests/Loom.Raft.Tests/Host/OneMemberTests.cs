@@ -7,6 +7,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class OneMemberTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_member_forms_alone_applies_and_remembers()
     {
         await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");

@@ -154,6 +154,7 @@ public sealed class ThreeMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_with_another_token_is_refused_and_told_why()
     {
         await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
@@ -170,6 +171,7 @@ public sealed class ThreeMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Large_entries_pass_and_scans_of_the_peer_port_disturb_nobody()
     {
         await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();
@@ -216,6 +218,7 @@ public sealed class ThreeMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Leadership_moves_to_the_named_member()
     {
         await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewThree();

@@ -138,6 +138,7 @@ internal sealed class LogRepairTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_crash_at_any_step_of_the_repair_loses_nothing([Values] bool powerCut)
     {
         SimulatedDisk peer = Written();

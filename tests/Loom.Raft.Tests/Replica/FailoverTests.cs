@@ -233,6 +233,7 @@ public sealed class FailoverTests
     }
 
     [Test]
+    [Category(TestSupport.Tier.Slow)]
     public void A_leader_that_pauses_loses_no_write_and_soon_keeps_its_place([Range(200, 420, 20)] int pause)
     {
         Start((_, _) => 40);

@@ -23,6 +23,7 @@ public sealed class RandomReplicaTests
     );
 
     [TestCaseSource(nameof(Seeds))]
+    [Category(Tier.Slow)]
     public void What_callers_are_told_is_true(int seed) => new Run(seed, snapshots: false).Play();
 
     [Test]

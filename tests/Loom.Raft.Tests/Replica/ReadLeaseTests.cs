@@ -90,6 +90,7 @@ public sealed class ReadLeaseTests
 
     /// <summary>Its receipts take longer than a quarter of the lease, which would make a near holder a slow one (G6).</summary>
     [Test]
+    [Category(TestSupport.Tier.Slow)]
     public void A_holder_at_a_round_trip_of_300_ms_keeps_its_lease_under_writes()
     {
         cluster = new ReplicaCluster(3, standbys: 1)
@@ -303,6 +304,7 @@ public sealed class ReadLeaseTests
     }
 
     [Test]
+    [Category(TestSupport.Tier.Slow)]
     public void A_holder_whose_applier_pauses_keeps_a_bounded_number_of_bytes_and_waits_for_the_rest()
     {
         StartWith(options => options with { MaxApplyBytes = 64 });

@@ -1,6 +1,7 @@
 using Loom.Raft.Host;
 using Loom.Raft.Model;
 using Loom.Raft.Transport;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Transport;
@@ -13,6 +14,7 @@ internal sealed class ClockComparisonTests
     private const long RoundTrip = 80 * Millisecond;
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_rate_is_within_its_error_although_pongs_are_held_up_and_processes_freeze(
         [Values(-0.5, -0.08, -0.012, 0, 0.012, 0.08, 1)] double faster
     )

@@ -46,6 +46,7 @@ internal sealed class ClientCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_value_that_is_no_text_is_printed_byte_for_byte()
     {
         byte[] binary = [0x00, 0x80, 0xC3, 0xFF];

@@ -235,6 +235,7 @@ internal sealed class JobCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_parked_job_says_so_and_is_ended_by_force_without_a_worker()
     {
         JobQueue shop = new(node.Store, "shop");

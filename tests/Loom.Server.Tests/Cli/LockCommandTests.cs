@@ -62,6 +62,7 @@ internal sealed class LockCommandTests : WithNode
 
     [TestCase("--wait 0", "the lock job has another holder")]
     [TestCase("--wait 20ms", "the lock job was not free within 20ms")]
+    [Category(Tier.Slow)]
     public async Task A_caller_that_gives_up_leaves_the_queue(string option, string problem)
     {
         await Node.Store.Leases.GrantAsync(TimeSpan.FromMinutes(10), new LeaseId(1));

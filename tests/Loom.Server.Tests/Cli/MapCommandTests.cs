@@ -193,6 +193,7 @@ internal sealed class MapCommandTests : WithMaps
     [TestCase("null")]
     [TestCase("\"zoe@y\"")]
     [TestCase("base64:!")]
+    [Category(Tier.Slow)]
     public async Task A_broken_value_is_refused(string value)
     {
         await AddCustomersAsync();

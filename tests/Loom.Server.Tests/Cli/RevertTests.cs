@@ -74,6 +74,7 @@ internal sealed class RevertTests : WithMaps
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_backup_brings_erased_values_back_only_if_the_operator_says_so()
     {
         await PutAsync("cards/7", "4111-1111");

@@ -17,6 +17,7 @@ namespace Loom.Server.Tests.Hosting;
 internal sealed class ClusterTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_member_takes_writes_and_serves_reads_and_status_shows_the_map()
     {
         ClusterLayout layout = new(["east1@east", "east2@east/standby", "west1@west", "south1@south"]);

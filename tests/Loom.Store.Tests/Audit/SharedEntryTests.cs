@@ -13,6 +13,7 @@ internal sealed class SharedEntryTests : AuditFixture
     private const int Writes = 600;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Each_write_has_its_own_revision_error_and_audit_record_also_after_a_restart()
     {
         string[] lines;

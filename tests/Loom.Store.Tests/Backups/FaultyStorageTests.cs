@@ -52,6 +52,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Short_reads_blocking_writes_and_a_disorderly_listing_do_no_harm()
     {
         FaultyStorage storage = new()

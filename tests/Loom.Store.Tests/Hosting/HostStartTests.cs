@@ -49,6 +49,7 @@ internal sealed class HostStartTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_host_that_does_not_get_its_directory_in_time_ends_with_an_error(
         [Values(0, 200)] int milliseconds
     )

@@ -150,6 +150,7 @@ public sealed class KeyIndexTests
     /// <summary>The sums of the published tree are older than the entries, which change in place.</summary>
     /// <summary>Walks and counts skip the parts of the tree whose keys are all dead, but only from the revision of their death.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Runs_of_dead_keys_are_skipped_and_older_revisions_still_have_them()
     {
         const int Keys = 10_000;

@@ -64,6 +64,7 @@ internal sealed class DuplicateKeysTests
     /// <summary>Every put against every delete would be 2.5 billion comparisons, minutes of them.</summary>
     [Test]
     [CancelAfter(30_000)]
+    [Category(Tier.Slow)]
     public void Half_deletes_and_half_puts_cost_little_more_than_reading_them(CancellationToken stop)
     {
         Operation[] Half(int from) =>

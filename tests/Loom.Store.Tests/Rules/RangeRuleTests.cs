@@ -49,6 +49,7 @@ internal sealed class RangeRuleTests
     // Method: random states, with leases, deletes and compactions; each query on its own, and again in a transaction
     // behind writes, where it reads what is only staged.
     [Test]
+    [Category(Tier.Slow)]
     public void Every_query_answers_as_if_it_read_everything() =>
         Gen.Select(ModelTests.Any.Array[1, 60], Query.Array[30], ModelTests.Any.Array[0, 6])
             .Sample(

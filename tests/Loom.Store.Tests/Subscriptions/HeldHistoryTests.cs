@@ -94,6 +94,7 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Two_subscriptions_in_an_idle_store_write_once_an_hour_and_keep_their_hold()
     {
         LoomMap<int, int> second = store.Map<int, int>("n");

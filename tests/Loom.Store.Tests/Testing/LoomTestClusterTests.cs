@@ -73,6 +73,7 @@ internal sealed class LoomTestClusterTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_job_stays_with_its_live_worker_and_is_taken_over_after_its_datacenter_is_killed()
     {
         await using LoomTestCluster cluster = new();

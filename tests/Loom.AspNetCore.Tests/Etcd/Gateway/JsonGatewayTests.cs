@@ -178,6 +178,7 @@ internal sealed class JsonGatewayTests
     [TestCase(1_600_000, 400, 3)]
     [TestCase(2_200_000, 429, 8)]
     [TestCase(9_000_000, 429, 8)]
+    [Category(Tier.Slow)]
     public async Task A_request_too_large_has_etcd_s_codes(int bytes, int status, int code)
     {
         await using TestNode node = await TestNode.StartAsync();
