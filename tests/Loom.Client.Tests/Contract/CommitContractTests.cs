@@ -5,13 +5,13 @@ namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: a transaction's function means the same on each kind of store, whether its reads wait or not.</summary>
 /// <remarks>An attribute here hides those of the base class, so they are repeated.</remarks>
-[TestFixture(StoreKind.TestStore)]
-[TestFixture(StoreKind.Voter)]
-[TestFixture(StoreKind.Observer)]
-[TestFixture(StoreKind.ClientOfFollower)]
-[TestFixture(StoreKind.ClientOfObserver)]
-[TestFixture(StoreKind.ClientWithLosses)]
-internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind)
+[TestFixture(StoreRole.TestStore)]
+[TestFixture(StoreRole.Voter)]
+[TestFixture(StoreRole.Observer)]
+[TestFixture(StoreRole.ClientOfFollower)]
+[TestFixture(StoreRole.ClientOfObserver)]
+[TestFixture(StoreRole.ClientWithLosses)]
+internal sealed class CommitContractTests(StoreRole kind) : ContractFixture(kind)
 {
     private int Callers => Store is ILoomReplica ? 100 : 8;
 

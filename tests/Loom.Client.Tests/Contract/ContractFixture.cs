@@ -6,12 +6,12 @@ using Microsoft.Extensions.Hosting;
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>The contract of <see cref="ILoomStore"/>: each test runs on each kind of store, and has its own keys.</summary>
-[TestFixture(StoreKind.TestStore)]
-[TestFixture(StoreKind.Voter)]
-[TestFixture(StoreKind.Observer)]
-[TestFixture(StoreKind.ClientOfFollower)]
-[TestFixture(StoreKind.ClientOfObserver)]
-internal abstract class ContractFixture(StoreKind kind)
+[TestFixture(StoreRole.TestStore)]
+[TestFixture(StoreRole.Voter)]
+[TestFixture(StoreRole.Observer)]
+[TestFixture(StoreRole.ClientOfFollower)]
+[TestFixture(StoreRole.ClientOfObserver)]
+internal abstract class ContractFixture(StoreRole kind)
 {
     private IAsyncDisposable? owned;
     private TestServer? server;
@@ -21,25 +21,25 @@ internal abstract class ContractFixture(StoreKind kind)
     /// <summary>All keys of the running test begin so.</summary>
     protected string Prefix { get; private set; } = "";
 
-    protected bool IsOnTestStore => kind == StoreKind.TestStore;
+    protected bool IsOnTestStore => kind == StoreRole.TestStore;
 
     protected KeyRange All => KeyRange.Prefix(Prefix);
 
     [OneTimeSetUp]
     public void Open()
     {
-        if (kind == StoreKind.TestStore)
+        if (kind == StoreRole.TestStore)
         {
             LoomTestStore memory = new();
             (owned, Store) = (memory, memory.Store);
             return;
         }
 
-        server = kind is StoreKind.Observer or StoreKind.ClientOfObserver
+        server = kind is StoreRole.Observer or StoreRole.ClientOfObserver
             ? SharedServers.Observer
             : SharedServers.Follower;
-        server.BeforeLoss = kind == StoreKind.ClientWithLosses ? () => Task.CompletedTask : null;
-        Store = kind is StoreKind.Voter or StoreKind.Observer ? server.Store : server.Connect();
+        server.BeforeLoss = kind == StoreRole.ClientWithLosses ? () => Task.CompletedTask : null;
+        Store = kind is StoreRole.Voter or StoreRole.Observer ? server.Store : server.Connect();
         owned = Store as LoomClient;
     }
 

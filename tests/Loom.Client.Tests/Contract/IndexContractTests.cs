@@ -5,7 +5,7 @@ using static Loom.Client.Tests.Support.Steps;
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: the store keeps indexes right, and takes large transactions, on each kind of store.</summary>
-internal sealed class IndexContractTests(StoreKind kind) : ContractFixture(kind)
+internal sealed class IndexContractTests(StoreRole kind) : ContractFixture(kind)
 {
     [Test]
     public async Task Entries_follow_each_writer_and_a_violation_names_its_index()

@@ -4,7 +4,7 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: keys, transactions, watches and leases give the same results and errors on each kind of store.</summary>
-internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
+internal sealed class KeyContractTests(StoreRole kind) : ContractFixture(kind)
 {
     [Test]
     public async Task A_put_is_read_back_at_once_with_each_consistency()

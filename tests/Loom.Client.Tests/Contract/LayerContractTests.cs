@@ -10,13 +10,13 @@ namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: what is built on the store works on each kind of store, also where each write is repeated.</summary>
 /// <remarks>An attribute here hides those of the base class, so they are repeated.</remarks>
-[TestFixture(StoreKind.TestStore)]
-[TestFixture(StoreKind.Voter)]
-[TestFixture(StoreKind.Observer)]
-[TestFixture(StoreKind.ClientOfFollower)]
-[TestFixture(StoreKind.ClientOfObserver)]
-[TestFixture(StoreKind.ClientWithLosses)]
-internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
+[TestFixture(StoreRole.TestStore)]
+[TestFixture(StoreRole.Voter)]
+[TestFixture(StoreRole.Observer)]
+[TestFixture(StoreRole.ClientOfFollower)]
+[TestFixture(StoreRole.ClientOfObserver)]
+[TestFixture(StoreRole.ClientWithLosses)]
+internal sealed class LayerContractTests(StoreRole kind) : ContractFixture(kind)
 {
     [Test]
     public async Task Concurrent_updates_of_a_record_lose_nothing()

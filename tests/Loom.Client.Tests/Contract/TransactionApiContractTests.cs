@@ -3,7 +3,7 @@ using Loom.TestSupport;
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: what a newcomer writes from habit does what it looks like, or is refused, on each kind of store.</summary>
-internal sealed class TransactionApiContractTests(StoreKind kind) : ContractFixture(kind)
+internal sealed class TransactionApiContractTests(StoreRole kind) : ContractFixture(kind)
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 

@@ -1,7 +1,7 @@
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>What stands behind an <c>ILoomStore</c>.</summary>
-internal enum StoreKind
+internal enum StoreRole
 {
     TestStore,
     Voter,
