@@ -21,7 +21,6 @@ public sealed class CheckpointKillTests
     public async Task Acknowledged_writes_survive_kill_9_in_the_middle_of_a_checkpoint()
     {
         int kills = TestRun.Rounds;
-        int wantedInside = Math.Max(1, kills / 5);
         int seed = Environment.TickCount;
         Random random = new(seed);
         using ProcessCluster cluster = await Clusters.OneAsync(["--snapshot-count", "200"]);
@@ -32,7 +31,7 @@ public sealed class CheckpointKillTests
         SortedDictionary<string, int> struck = new(StringComparer.Ordinal);
         int[] checkedBefore = OwnedKeys.Nothing;
         int round = 0;
-        for (; round < kills || (struck.Values.Sum() < wantedInside && round < kills + 20); round++)
+        for (; round < kills || (struck.Count == 0 && round < kills + 10); round++)
         {
             int before = keys.Acknowledged;
             await KillInsideAsync(node, watch, random.NextDouble());
@@ -56,7 +55,7 @@ public sealed class CheckpointKillTests
         );
         Assert.That(
             struck.Values.Sum(),
-            Is.GreaterThanOrEqualTo(wantedInside),
+            Is.GreaterThanOrEqualTo(Math.Max(1, round / 5)),
             "too few kills struck inside of a checkpoint to prove anything"
         );
     }

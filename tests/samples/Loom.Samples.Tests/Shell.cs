@@ -7,8 +7,8 @@ namespace Loom.Samples.Tests;
 /// <summary>Runs commands as a reader would type them.</summary>
 internal static class Shell
 {
-    /// <summary>Below the 20 minutes after which .ci/run ends a test without its output.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
+    /// <summary>Below the ten minutes after which .ci/run ends a test without its output.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(8);
 
     public static bool Has(string program) =>
         $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin"
