@@ -29,7 +29,7 @@ internal sealed class CallDifferentialTests
         using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         await using ServedNode node = await ServedNode.StartAsync();
         CallInvoker[] servers = [etcd.Channel.CreateCallInvoker(), node.Channel.CreateCallInvoker()];
-        RandomCalls random = new(seed);
+        RandomCalls random = new(seed, release);
         long revision = 1,
             compacted = -1;
         HashSet<long> compactions = [];

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Client.Protos.Etcd;
+using Loom.TestSupport;
 using static Loom.Client.Protos.Etcd.Compare.Types;
 using Compare = Loom.Client.Protos.Etcd.Compare;
 using CompareTarget = Loom.Client.Protos.Etcd.Compare.Types.CompareTarget;
@@ -16,7 +17,7 @@ namespace Loom.AspNetCore.Tests.Etcd;
 /// not physical, for until they are done etcd's HashKV of a revision without a key depends on how far they are; and
 /// what the caller of <see cref="Next"/> sorts out.
 /// </summary>
-internal sealed class RandomCalls(int seed)
+internal sealed class RandomCalls(int seed, EtcdRelease release)
 {
     private const int Keys = 12,
         Leases = 6;
@@ -28,7 +29,8 @@ internal sealed class RandomCalls(int seed)
         {
             < 9 => Put(true),
             < 13 => Delete(true),
-            < 21 => Txn(2, Chance(2), revision, compacted),
+            // etcd 3.5.30 mishandles a rare transaction that 3.4 gets right, so only 3.4 gets all kinds.
+            < 21 => Txn(2, Chance(2) || release == EtcdRelease.V35, revision, compacted),
             < 29 => Range(revision, compacted),
             29 => new CompactionRequest
             {
