@@ -27,7 +27,4 @@ public enum EntryKind : byte
     /// A command that was proposed in a session, so it is applied exactly once even if it is retried.
     /// </summary>
     Command = 4,
-
-    // 5 is reserved for proposals without a session (rule P4). No version writes it yet, and a version that reads it
-    // must refuse it.
 }

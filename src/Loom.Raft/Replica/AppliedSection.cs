@@ -39,10 +39,6 @@ internal static class AppliedSection
     /// </summary>
     /// <exception cref="RaftException">The code is Corruption if the bytes are no such section, and CannotOpen if a
     /// newer version wrote them (decision 0030).</exception>
-    public static (UInt128 ApplyHash, long ClusterTime) Decode(ReadOnlySpan<byte> bytes, SessionTable sessions) =>
-        Decode(bytes, sessions, out _);
-
-    /// <inheritdoc cref="Decode(ReadOnlySpan{byte}, SessionTable)"/>
     public static (UInt128 ApplyHash, long ClusterTime) Decode(
         ReadOnlySpan<byte> bytes,
         SessionTable sessions,

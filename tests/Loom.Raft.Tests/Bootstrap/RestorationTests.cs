@@ -64,7 +64,7 @@ internal sealed class RestorationTests
     {
         using RaftRestoration restoration = Begin();
         SessionTable sessions = new();
-        (UInt128 hash, long time) = AppliedSection.Decode(restoration.At.Section.Span, sessions);
+        (UInt128 hash, long time) = AppliedSection.Decode(restoration.At.Section.Span, sessions, out _);
         Assert.That((hash, time, sessions.Count), Is.EqualTo(((UInt128)77, 5_000L, 0)));
         Assert.That(
             sessions.Decide(42, 6_000, new ProposalId(3, 1), 1).Verdict,

@@ -13,7 +13,7 @@ internal sealed class AppliedSectionTests
         SessionTable sessions = Table();
         byte[] bytes = AppliedSection.Encode((UInt128)7 << 100, 99, sessions);
         SessionTable read = new();
-        Assert.That(AppliedSection.Decode(bytes, read), Is.EqualTo(((UInt128)7 << 100, 99L)));
+        Assert.That(AppliedSection.Decode(bytes, read, out _), Is.EqualTo(((UInt128)7 << 100, 99L)));
         Assert.That(read.Serialize(), Is.EqualTo(sessions.Serialize()));
         Assert.That(
             read.Decide(12, 60, new ProposalId(10, 1), 1).Verdict,
@@ -29,14 +29,14 @@ internal sealed class AppliedSectionTests
         byte[] newer = [.. bytes];
         newer[0] = 2;
         Assert.That(
-            () => AppliedSection.Decode(newer, new SessionTable()),
+            () => AppliedSection.Decode(newer, new SessionTable(), out _),
             Throws.InstanceOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.CannotOpen)
         );
         for (int length = 0; length < bytes.Length; length++)
         {
             int cut = length;
             Assert.That(
-                () => AppliedSection.Decode(bytes.AsSpan(0, cut), new SessionTable()),
+                () => AppliedSection.Decode(bytes.AsSpan(0, cut), new SessionTable(), out _),
                 Throws.InstanceOf<RaftException>(),
                 $"{cut} bytes"
             );

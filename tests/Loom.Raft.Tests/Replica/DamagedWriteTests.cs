@@ -88,6 +88,11 @@ public sealed class DamagedWriteTests
         Assert.That(cluster.Nodes.Where(node => node.Replica.Failure is not null), Is.EqualTo(new[] { failed }));
         cluster.Kill(failed);
         cluster.Settle(cluster.Nodes.First(node => node.Alive));
+
+        // The error advises to start the process again, so the member must then take writes.
+        cluster.Settle(cluster.Restart(failed));
+        cluster.AssertEqual();
+        Assert.That(failed.Machine.Seen, Does.Not.Contain(damagedValue));
         Assert.That(cluster.Nodes.SelectMany(node => node.Machine.Seen), Does.Not.Contain(damagedValue));
     }
 }

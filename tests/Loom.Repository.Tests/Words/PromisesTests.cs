@@ -77,7 +77,7 @@ public sealed partial class PromisesTests
         string[] rules = Protocol.Split("\n### ")[1..];
         Assert.That(rules, Is.Not.Empty);
         IEnumerable<string> lacking = rules
-            .Where(rule => !Has(rule, "Without it:") || !(Has(rule, "Checked by:") || Has(rule, "(not built yet)")))
+            .Where(rule => !Has(rule, "Without it:") || !Has(rule, "Checked by:"))
             .Select(rule => rule.Split('\n')[0]);
         Assert.That(lacking, Is.Empty);
 
