@@ -14,7 +14,11 @@ public sealed class LoomDistributedLock : IDistributedLock
 {
     private readonly LoomLock inner;
 
-    internal LoomDistributedLock(string name, LoomLock inner) => (Name, this.inner) = (name, inner);
+    internal LoomDistributedLock(string name, LoomLock inner)
+    {
+        Name = name;
+        this.inner = inner;
+    }
 
     /// <summary>
     /// The name of the lock, as it was passed to <see cref="LoomDistributedLockProvider.CreateLock"/>.

@@ -17,7 +17,9 @@ public sealed class LoomDistributedLockProvider : IDistributedLockProvider
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
-        (this.store, this.prefix, this.options) = (store, prefix, options);
+        this.store = store;
+        this.prefix = prefix;
+        this.options = options;
     }
 
     /// <summary>Returns the lock with this name. It writes nothing to the store.</summary>

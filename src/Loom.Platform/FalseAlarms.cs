@@ -37,12 +37,15 @@ internal sealed class FalseAlarms
     /// </summary>
     public long MinSilence(long now)
     {
-        (long longest, long second) = (0, 0);
+        long longest = 0;
+        long second = 0;
         foreach ((long at, long silence) in alarms)
         {
             if (now - at < Memory)
             {
-                (longest, second) = (Math.Max(longest, silence), Math.Max(second, Math.Min(longest, silence)));
+                long shorter = Math.Min(longest, silence);
+                longest = Math.Max(longest, silence);
+                second = Math.Max(second, shorter);
             }
         }
 

@@ -150,7 +150,8 @@ internal sealed class RaftReplay(
             {
                 if (work.Entries.Count == 1)
                 {
-                    (BlockedIndex, LastIndex) = (AppliedIndex + 1, AppliedIndex);
+                    BlockedIndex = AppliedIndex + 1;
+                    LastIndex = AppliedIndex;
                     return;
                 }
                 (work, _) = work.SplitAt((work.Entries.Count + 1) / 2);

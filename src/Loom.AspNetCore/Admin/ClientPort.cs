@@ -66,7 +66,11 @@ internal sealed class ClientPort(
                     Encoding.UTF8.GetBytes(await metrics.TextAsync())
                 )
             );
-            (examine, inspector) = (facts, store.Inspector());
+
+            // Get the inspector before setting either field, because that throws if the store is not open.
+            MemberInspector? storeInspector = store.Inspector();
+            examine = facts;
+            inspector = storeInspector;
             inspector?.Port = this;
         }
         catch (InvalidOperationException)

@@ -74,11 +74,9 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
     public async Task<JsonObject> SetAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
-        (string name, string value, string risk) = (
-            call.Text("name"),
-            call.Text("value").Trim(),
-            call.Text("acceptRisk")
-        );
+        string name = call.Text("name");
+        string value = call.Text("value").Trim();
+        string risk = call.Text("acceptRisk");
         SettingChange change;
         if (call.IsSet("apply"))
         {
@@ -156,7 +154,9 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
 
         if (step.Kind == "add")
         {
-            (step.Name, step.Datacenter, step.Role) = (call.Text("name"), call.Text("datacenter"), call.Text("role"));
+            step.Name = call.Text("name");
+            step.Datacenter = call.Text("datacenter");
+            step.Role = call.Text("role");
         }
 
         if (step.Kind is "add" or "update")

@@ -20,7 +20,8 @@ internal static class DashboardAssets
 
     public static async Task SendAsync(HttpContext context, string name)
     {
-        (HttpRequest request, HttpResponse response) = (context.Request, context.Response);
+        HttpRequest request = context.Request;
+        HttpResponse response = context.Response;
         bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
         if (!reads || !All.TryGetValue(name, out Lazy<Asset>? found))
         {

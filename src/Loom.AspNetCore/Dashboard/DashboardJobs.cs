@@ -134,7 +134,8 @@ internal static class DashboardJobs
     /// </summary>
     public static TransactionRunner Bounded(DashboardCall call, int mostKeys)
     {
-        (long keys, long bytes) = (0, 0);
+        long keys = 0;
+        long bytes = 0;
         TransactionRunner local = QueueSurvey.Local(call.Store);
         return async (read, token) =>
         {
@@ -144,7 +145,8 @@ internal static class DashboardJobs
                     : throw new OperationCanceledException();
             foreach (KeyValue pair in result.Results.OfType<RangeResult>().SelectMany(range => range.KeyValues))
             {
-                (keys, bytes) = (keys + 1, bytes + pair.Value.Length);
+                keys++;
+                bytes += pair.Value.Length;
             }
 
             return result;

@@ -21,7 +21,9 @@ internal static class DashboardKeys
     /// </summary>
     public static JsonObject List(DashboardCall call)
     {
-        (byte[] prefix, byte[] end, byte[] from) = (call.Bytes("prefix"), call.Bytes("end"), call.Bytes("from"));
+        byte[] prefix = call.Bytes("prefix");
+        byte[] end = call.Bytes("end");
+        byte[] from = call.Bytes("from");
         KeyRange all = end.Length > 0 ? new KeyRange(prefix, end) : DashboardRecords.Search(call.Store, prefix);
         bool hasFolders = end.Length == 0 && MapSearch.OfRecord(prefix) is null;
         long total = Count(call.Store, all);

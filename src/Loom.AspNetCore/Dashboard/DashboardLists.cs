@@ -79,7 +79,9 @@ internal sealed class DashboardLists(ILoomReplica store)
 
             if (keys.Count > 0)
             {
-                (lease["keys"], lease["keyCount"], lease["owner"]) = (DashboardCall.List(keys), keys.Count, null);
+                lease["keys"] = DashboardCall.List(keys);
+                lease["keyCount"] = keys.Count;
+                lease["owner"] = null;
                 rows.Add(lease);
             }
         }

@@ -74,7 +74,8 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         PageFrame frame = frames.Of(stats, Workers());
         lock (gate)
         {
-            (newest, began) = (frame, now);
+            newest = frame;
+            began = now;
         }
 
         return frame;

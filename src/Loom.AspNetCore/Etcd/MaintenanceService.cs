@@ -199,7 +199,8 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             );
 
             // The message has been copied into the response, so its buffer is free.
-            (blob, next, length) = (next, blob, following);
+            (blob, next) = (next, blob);
+            length = following;
         }
     }
 

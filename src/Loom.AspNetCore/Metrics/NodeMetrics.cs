@@ -23,7 +23,8 @@ internal sealed class NodeMetrics : IAsyncDisposable
 
     public NodeMetrics(ILoomReplica store, string directory, CallMetrics calls, EtcdVersion version)
     {
-        (this.store, this.calls) = (store, calls);
+        this.store = store;
+        this.calls = calls;
         readings = new MeterReadings(directory);
         etcd = new EtcdMetrics(store, readings, version);
     }

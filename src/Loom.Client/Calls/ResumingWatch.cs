@@ -74,7 +74,8 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
             );
             while (await stream.NextAsync().ConfigureAwait(false) is { } news)
             {
-                (failures, logins) = (0, 0);
+                failures = 0;
+                logins = 0;
                 Take(news);
                 yield return new WatchStep(server, next, news);
             }

@@ -53,7 +53,8 @@ internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHi
         {
             if (reached > index)
             {
-                (position, index) = (told, reached);
+                position = told;
+                index = reached;
             }
         }
     }

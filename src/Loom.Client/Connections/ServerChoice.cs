@@ -141,7 +141,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     private async Task GoHomeAsync(CancellationToken news)
     {
-        (failure, pause, unservedSince) = (null, FirstPause, null);
+        failure = null;
+        pause = FirstPause;
+        unservedSince = null;
         bool isHome = settings.Datacenter is null || current!.Hello.Datacenter == settings.Datacenter;
         await Task.Delay(isHome ? Timeout.InfiniteTimeSpan : homePause, news)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -247,7 +249,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
             // A command of the command line is meant for the cluster at which it started. So its locks and watches end,
             // and it calls no other cluster.
             next.Dispose();
-            (failure, isReplaced) = (new LoomException(LoomErrorCode.Stopped, why + "."), true);
+            failure = new LoomException(LoomErrorCode.Stopped, why + ".");
+            isReplaced = true;
             Leave(history, Cluster, null, why);
             return;
         }
@@ -276,7 +279,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     {
         ServerConnection? old = current;
         server.FollowDate(OnDate);
-        (failure, current) = (null, server);
+        failure = null;
+        current = server;
         ancestry = server.Hello.Ancestry.IsEmpty ? ancestry : server.Hello.Ancestry;
         server.Follow(OnHealthChanged, settings.IsForCommand ? null : pings, closed.Token);
         old?.Leave();

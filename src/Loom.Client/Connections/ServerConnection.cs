@@ -60,7 +60,8 @@ internal sealed class ServerConnection : IDisposable
 
     public ServerConnection(Uri url, EndPoint address, SslClientAuthenticationOptions tls)
     {
-        (Url, Address) = (url, address);
+        Url = url;
+        Address = address;
         this.tls = tls;
         SocketsHttpHandler handler = new()
         {
@@ -133,7 +134,8 @@ internal sealed class ServerConnection : IDisposable
     /// <param name="closed">Closes this connection when it is cancelled.</param>
     public void Follow(Action onChange, PingTimeout? pings, CancellationToken closed)
     {
-        (changed, timeout) = (onChange, pings);
+        changed = onChange;
+        timeout = pings;
         timer = new Timer(_ => Tick(), null, TickInterval, TickInterval);
         closing = closed.UnsafeRegister(_ => Dispose(), null);
     }
@@ -234,7 +236,12 @@ internal sealed class ServerConnection : IDisposable
 
     private void Take(HelloResponse hello)
     {
-        (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
+        Hello = hello;
+        if (hello.Ready)
+        {
+            Members = hello.Members;
+        }
+
         health = hello.Ready ? ServerHealth.Ready : ServerHealth.Unready;
     }
 
@@ -257,7 +264,12 @@ internal sealed class ServerConnection : IDisposable
         // The first ping is not measured here, because its time includes making the connection.
         Volatile.Write(ref slowestPing, Math.Max(roundTrip, slowestPing / 2));
         dated?.Invoke(date);
-        (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
+        Hello = hello;
+        if (hello.Ready)
+        {
+            Members = hello.Members;
+        }
+
         Change(now =>
             !hello.Ready ? ServerHealth.Unready
             : now == ServerHealth.Slow ? now
@@ -368,7 +380,10 @@ internal sealed class ServerConnection : IDisposable
 
         public Waiter(ServerConnection connection, int bytes, int finishing, int calls)
         {
-            (this.connection, this.bytes, this.finishing, this.calls) = (connection, bytes, finishing, calls);
+            this.connection = connection;
+            this.bytes = bytes;
+            this.finishing = finishing;
+            this.calls = calls;
             Interlocked.Add(ref connection.calls, calls);
             Interlocked.Add(ref connection.finishing, finishing);
             Interlocked.Increment(ref connection.waiting);

@@ -129,7 +129,11 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             {
                 running.Remove(done);
                 ServerConnection? found = await done.ConfigureAwait(false);
-                (best, found) = best is null || found?.Health > best.Health ? (found, best) : (best, found);
+                if (best is null || found?.Health > best.Health)
+                {
+                    (best, found) = (found, best);
+                }
+
                 found?.Dispose();
             }
 

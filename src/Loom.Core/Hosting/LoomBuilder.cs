@@ -15,7 +15,11 @@ namespace Loom;
 /// </summary>
 public sealed partial class LoomBuilder
 {
-    internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
+    internal LoomBuilder(IServiceCollection services, string? name = null)
+    {
+        Services = services;
+        Name = name;
+    }
 
     /// <summary>The services that the store was added to.</summary>
     public IServiceCollection Services { get; }

@@ -40,7 +40,8 @@ internal sealed class KeyWrites
         Func<Task> send;
         lock (gate)
         {
-            (send, own.Send) = (own.Send!, null);
+            send = own.Send!;
+            own.Send = null;
         }
 
         Task sent = send();

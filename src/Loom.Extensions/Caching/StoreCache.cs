@@ -88,7 +88,8 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
 
             // Encoded now: after a cancellation the caller may reuse its buffer, and the write goes on.
             CacheEntry entry = new(EntryLifetime.Of(options, now), Writer, value);
-            (byte[] bytes, long end) = (entry.Encode(), entry.Lifetime.End);
+            byte[] bytes = entry.Encode();
+            long end = entry.Lifetime.End;
             await writes
                 .RunAsync(key, () => WriteAsync(stored, bytes, end, [], now, CancellationToken.None))
                 .WaitAsync(token)

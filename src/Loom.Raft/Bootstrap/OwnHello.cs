@@ -57,7 +57,11 @@ internal sealed class OwnHello(
     /// Sets what the next hellos report: the leader with a quorum that this member follows or is, and the last index of
     /// its log.
     /// </summary>
-    public void Report(MemberId leading, long last) => (leader, lastIndex) = (leading, last);
+    public void Report(MemberId leading, long last)
+    {
+        leader = leading;
+        lastIndex = last;
+    }
 
     public PeerHello To(MemberId peer, ChannelKind channel)
     {

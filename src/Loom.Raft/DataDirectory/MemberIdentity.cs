@@ -115,10 +115,13 @@ internal sealed record MemberIdentity(
     private static MemberIdentity Decode(ref WireReader reader, int length)
     {
         bool isWhole = reader.Remaining == length;
-        (MemberId id, ulong incarnation) = (new MemberId(reader.UInt64()), reader.UInt64());
-        (ulong cluster, ulong hash) = (reader.UInt64(), reader.UInt64());
-        (string name, string token) = (reader.ShortText(), reader.ShortText());
-        MemberIdentity identity = new(id, incarnation, name, token, cluster, hash, reader.UInt64());
+        MemberId id = new(reader.UInt64());
+        ulong incarnation = reader.UInt64();
+        ulong clusterId = reader.UInt64();
+        ulong configurationHash = reader.UInt64();
+        string name = reader.ShortText();
+        string token = reader.ShortText();
+        MemberIdentity identity = new(id, incarnation, name, token, clusterId, configurationHash, reader.UInt64());
         return isWhole && !id.IsNone ? identity : throw new WireException("its fields contradict each other");
     }
 }

@@ -28,7 +28,8 @@ internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers
             return;
         }
 
-        (dueAt, members) = (now + Interval, core.Configuration);
+        dueAt = now + Interval;
+        members = core.Configuration;
         (Member Member, ClockReading Clock)[] others =
         [
             .. members.Members.Where(one => one.Id != core.Self).Select(one => (one, peers.Transport.ClockOf(one.Id))),

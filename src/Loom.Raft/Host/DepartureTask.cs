@@ -87,7 +87,8 @@ internal sealed class DepartureTask
             }
 
             (DepartureState state, string reason) = request.Decision;
-            (request.LastAt, request.IsOver) = (now(), state != DepartureState.Waits);
+            request.LastAt = now();
+            request.IsOver = state != DepartureState.Waits;
             return [(byte)state, .. Encoding.UTF8.GetBytes(reason)];
         }
     }

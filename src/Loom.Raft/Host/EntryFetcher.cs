@@ -63,7 +63,8 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
     {
         List<Entry> copies = Ask(damage, running.Directory.FindEntries)?.Entries ?? [];
         bool IsFound() => copies.Exists(copy => copy.Index == damage.First);
-        (bool allResponded, long highestBase) = (true, 0);
+        bool allResponded = true;
+        long highestBase = 0;
         foreach (MemberId other in others.TakeWhile(_ => !IsFound() && !context.IsStopping))
         {
             LogCopies? found = Ask(damage, wanted =>

@@ -139,7 +139,8 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         bool goesOn;
         lock (gate)
         {
-            (posted, spare, goesOn) = (spare, posted, !isClosed);
+            (posted, spare) = (spare, posted);
+            goesOn = !isClosed;
         }
 
         spare.ForEach(static work => work());

@@ -31,7 +31,8 @@ internal sealed class FormationCheck(HostContext context) : IDisposable
     {
         if (running is { IsCompleted: true } ended)
         {
-            (running, againAt) = (null, context.Now() + Pause);
+            running = null;
+            againAt = context.Now() + Pause;
             Note(ended.GetAwaiter().GetResult());
             formation.Checked(Obstacle);
         }

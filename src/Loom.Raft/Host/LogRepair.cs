@@ -34,7 +34,8 @@ internal sealed class LogRepair(HostContext context, MemberPeers peers, DamagedL
             damage.File,
             damage.Offset
         );
-        (long began, long election) = (context.Now(), context.Options.ElectionTimeout.Ticks * 100);
+        long began = context.Now();
+        long electionTimeout = context.Options.ElectionTimeout.Ticks * 100;
         while (true)
         {
             long waited = context.Now() - began;
@@ -42,7 +43,7 @@ internal sealed class LogRepair(HostContext context, MemberPeers peers, DamagedL
 
             // Wait for all members even if the log is already repairable. A copy is better than a higher base, which
             // the checkpoint before the newest may not reach.
-            bool hasHeardAll = silent.Length == 0 || waited > 5 * election;
+            bool hasHeardAll = silent.Length == 0 || waited > 5 * electionTimeout;
             if (damaged.IsRepairable && hasHeardAll)
             {
                 return null;

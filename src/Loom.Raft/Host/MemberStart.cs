@@ -39,7 +39,10 @@ internal sealed class MemberStart : IDisposable
     /// <exception cref="RaftException">CannotOpen or Corruption. The message says what to do.</exception>
     public MemberStart(HostContext context, IReplicatedStateMachine machine, IPeerEvents events)
     {
-        (this.context, log, this.machine, this.events) = (context, context.Log, machine, events);
+        this.context = context;
+        log = context.Log;
+        this.machine = machine;
+        this.events = events;
         HostSettings settings = context.Settings;
         directory = MemberDirectory.Open(settings.Files, settings.Options, settings.Seed, settings.AcquireDirectory);
         check = new FormationCheck(context);

@@ -74,7 +74,8 @@ internal sealed class MembershipTasks(
         bool committed = newest.Index <= core.Commit;
         if (newest != adopted || committed != adoptedIsCommitted)
         {
-            (adopted, adoptedIsCommitted) = (newest, committed);
+            adopted = newest;
+            adoptedIsCommitted = committed;
             // Something that was heard earlier may be about a member that has only now entered the configuration.
             improvedVersion = -1;
             foreach (MemberId unfit in formation.Adopt(core.Configurations, core.Commit))

@@ -24,12 +24,14 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
 
     public ObserverFeed(ReplicaHost host, HostContext context)
     {
-        (this.host, this.context) = (host, context);
+        this.host = host;
+        this.context = context;
         FeedSource source = new(this, Tail, context.Options, context.Settings.Channels, context.Now, context.PeerLog)
         {
             Dates = context.Dates,
         };
-        (Thread, Visits) = (new FeedThread(context, source), source.Visits);
+        Thread = new FeedThread(context, source);
+        Visits = source.Visits;
     }
 
     public ObserverVisits Visits { get; }
@@ -58,7 +60,8 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
 
     public HelloResponse Admit(PeerHello theirs, X509Certificate2? certificate)
     {
-        (RaftNodeStatus status, Configuration members) = (Status, Configuration);
+        RaftNodeStatus status = Status;
+        Configuration members = Configuration;
         PeerHello untold = PeerHello.Untold(theirs.Channel);
         if (status.ClusterId == 0)
         {

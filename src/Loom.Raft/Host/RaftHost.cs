@@ -194,7 +194,8 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
         ValueTask<ProposalResult> task = call.Task;
         ProposalAbandoned? abandoned = cancellationToken.CanBeCanceled ? new() : null;
         call.CancelWith(abandoned is null ? default : Abandoning(abandoned, cancellationToken));
-        (long now, int part) = (Now, 0);
+        long now = Now;
+        int part = 0;
         ProposalRequest? request = shared.IsEmpty
             ? null
             : Context.Inbox.TryJoin(shared, isReserved, body.History, call, now, out part);

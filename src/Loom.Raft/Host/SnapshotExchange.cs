@@ -31,8 +31,11 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         ReplicationLoad load
     )
     {
-        (this.context, this.machine, this.board) = (context, machine, board);
-        (datacenter, transport) = (peers.Datacenter, peers.Transport);
+        this.context = context;
+        this.machine = machine;
+        this.board = board;
+        datacenter = peers.Datacenter;
+        transport = peers.Transport;
         ClusterId = self.ClusterId;
         SnapshotPace pace = new(context.Options.SnapshotBytesPerSecond, () => load.IsHigh);
         source = new SnapshotSender(this, pace, new SourceLimits(), context.Now, context.Log);

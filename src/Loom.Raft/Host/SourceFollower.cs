@@ -54,7 +54,10 @@ internal sealed class SourceFollower
         Action<ulong> found
     )
     {
-        (this.context, this.board, this.fed, this.found) = (context, board, fed, found);
+        this.context = context;
+        this.board = board;
+        this.fed = fed;
+        this.found = found;
         receiver = new FeedReceiver(machine, Post);
         Dialler = new(
             board.Status.MemberId,
@@ -216,7 +219,13 @@ internal sealed class SourceFollower
             return false;
         }
 
-        (unkept, obstacle, isBetweenHistories) = (end.IsNewer ? default : unkept, null, true);
+        if (end.IsNewer)
+        {
+            unkept = default;
+        }
+
+        obstacle = null;
+        isBetweenHistories = true;
         Dialler.Follow(next);
         context.Turn.Bring(new HistoryLeft());
         context.Log.LogWarning(
@@ -235,7 +244,9 @@ internal sealed class SourceFollower
     {
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
         found(Dialler.ClusterId);
-        (current, problem, obstacle) = (connection, null, null);
+        current = connection;
+        problem = null;
+        obstacle = null;
         context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try

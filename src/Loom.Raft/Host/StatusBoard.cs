@@ -76,7 +76,8 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         }
         if (!next.Leader.IsNone && (next.Leader != lastLeader || next.Term != lastLeaderTerm))
         {
-            (lastLeader, lastLeaderTerm) = (next.Leader, next.Term);
+            lastLeader = next.Leader;
+            lastLeaderTerm = next.Term;
             _ = Interlocked.Increment(ref leaderChanges);
         }
         status = next with

@@ -32,13 +32,12 @@ internal sealed class DamagedLog : IStoredLog
 
     private DamagedLog(IFileSystem files, string directory, OutlinedEnd end)
     {
-        (this.files, this.directory) = (files, directory);
-        (Identity, State, LastSegment, covered) = (
-            end.Identity,
-            end.Outline.State,
-            end.Position.Sequence,
-            end.Outline.BaseIndex
-        );
+        this.files = files;
+        this.directory = directory;
+        Identity = end.Identity;
+        State = end.Outline.State;
+        LastSegment = end.Position.Sequence;
+        covered = end.Outline.BaseIndex;
         places = new RecordPlace[State.LastIndex - State.BaseIndex];
         foreach (long sequence in SegmentHeader.SequencesIn(files, directory).Where(one => one <= LastSegment))
         {

@@ -114,14 +114,16 @@ internal sealed record LogCopies((long Index, long Term) Base, List<Entry> Entri
     public static LogCopies Find(IFileSystem files, string directory, ulong clusterId, WantedEntries wanted)
     {
         LogCopies found = new(BaseOf(files, directory, clusterId), [], []);
-        (SortedSet<long> indexes, SortedSet<ulong> hashes) = ([], [.. wanted.Configurations]);
-        (long left, long bytes) = (wanted.Count, 0);
+        SortedSet<long> indexes = [];
+        SortedSet<ulong> hashes = [.. wanted.Configurations];
+        long wantedCount = wanted.Count;
+        long bytes = 0;
         using IEnumerator<SalvagedRecord> records = SegmentHeader
             .SequencesIn(files, directory)
             .OrderDescending()
             .SelectMany(sequence => SegmentSalvage.Read(files, directory, clusterId, sequence))
             .GetEnumerator();
-        while (indexes.Count + found.Configurations.Count < left && bytes < EnoughBytes && records.MoveNext())
+        while (indexes.Count + found.Configurations.Count < wantedCount && bytes < EnoughBytes && records.MoveNext())
         {
             SalvagedRecord record = records.Current;
             if (record.EntryHeader is { } entry && wanted.Names(in entry) && indexes.Add(entry.Index))

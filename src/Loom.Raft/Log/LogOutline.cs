@@ -62,14 +62,13 @@ internal readonly record struct LogOutline(StreamState State, uint Checksum)
     public static LogOutline Decode(ReadOnlySpan<byte> bytes)
     {
         WireReader reader = new(bytes);
-        (bool isClosed, uint checksum) = (reader.Bool(), reader.UInt32());
+        bool isClosed = reader.Bool();
+        uint checksum = reader.UInt32();
         HardState hardState = new(reader.Int64(), new MemberId(reader.UInt64()));
-        (long baseIndex, long last, long commit, long time) = (
-            reader.Int64(),
-            reader.Int64(),
-            reader.Int64(),
-            reader.Int64()
-        );
+        long baseIndex = reader.Int64();
+        long lastIndex = reader.Int64();
+        long commitHint = reader.Int64();
+        long clusterTime = reader.Int64();
         int runs = reader.UInt16();
         TermRuns terms = new(reader.Int64(), reader.Int64());
         while (--runs > 0)
@@ -86,9 +85,9 @@ internal readonly record struct LogOutline(StreamState State, uint Checksum)
         StreamState state = new(configurations, terms)
         {
             HardState = hardState,
-            LastIndex = last,
-            CommitHint = commit,
-            ClusterTime = time,
+            LastIndex = lastIndex,
+            CommitHint = commitHint,
+            ClusterTime = clusterTime,
         };
         long known = Math.Max(state.BaseIndex, configurations[0].Index);
         state.MoveBase(known, terms.TermAt(known));

@@ -72,7 +72,8 @@ internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, Log
 
         using IFile file = files.Open(path, create: false);
         SegmentScan scan = new(file, Position.Offset, Outline.Checksum, file.Length, new byte[128 * 1024]);
-        (StreamState state, long baseIndex) = (Outline.State, Outline.BaseIndex);
+        StreamState state = Outline.State;
+        long baseIndex = Outline.BaseIndex;
         while (scan.Next(out ScannedRecord record))
         {
             switch (record.Kind)

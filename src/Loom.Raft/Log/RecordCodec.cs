@@ -141,7 +141,8 @@ internal static class RecordCodec
             return new LogMark(before, kind, new HardState(reader.Int64(), new MemberId(reader.UInt64())), 0, 0);
         }
 
-        (long index, long term) = (reader.Int64(), reader.Int64());
+        long index = reader.Int64();
+        long term = reader.Int64();
         SnapshotBase? snapshot =
             kind == RecordKind.Base ? null : new(reader.Int64(), reader.Int64(), reader.TakeRest().ToArray());
         return new LogMark(before, kind, default, index, term, snapshot);

@@ -79,7 +79,8 @@ internal static class SegmentSalvage
             new(sequence, start, RecordCodec.BatchRecordBytes, 0),
             bytes.AsMemory(start + RecordCodec.HeadBytes, RecordCodec.BatchPayloadBytes)
         );
-        (int before, int at) = (start, start + RecordCodec.BatchRecordBytes);
+        int previousAt = start;
+        int at = start + RecordCodec.BatchRecordBytes;
         for (int left = head.Records; left > 0 && at + RecordCodec.HeadBytes <= end; left--)
         {
             long length = RecordCodec.HeadBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(at + 4));
@@ -89,7 +90,7 @@ internal static class SegmentSalvage
             }
 
             ReadOnlyMemory<byte> record = bytes.AsMemory(at, (int)length);
-            uint seed = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(before));
+            uint seed = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(previousAt));
             if (IsIntact(record.Span, seed))
             {
                 yield return new(
@@ -98,7 +99,8 @@ internal static class SegmentSalvage
                     record[RecordCodec.HeadBytes..]
                 );
             }
-            (before, at) = (at, at + record.Length);
+            previousAt = at;
+            at += record.Length;
         }
     }
 

@@ -44,8 +44,11 @@ internal sealed class StreamState
     /// <summary>
     /// Creates the state of a log with these configurations, whose base is the first index in <paramref name="terms"/>.
     /// </summary>
-    public StreamState(List<StoredConfiguration> configurations, TermRuns terms) =>
-        (this.configurations, Terms) = (configurations, terms);
+    public StreamState(List<StoredConfiguration> configurations, TermRuns terms)
+    {
+        this.configurations = configurations;
+        Terms = terms;
+    }
 
     /// <summary>The term at the log's base index, and the terms of the entries that were added to this state.</summary>
     public TermRuns Terms { get; }
@@ -202,7 +205,10 @@ internal sealed class StreamState
             CommitHint = reader.Int64(),
             HardState = new HardState(reader.Int64(), new MemberId(reader.UInt64())),
         };
-        (configurationsToCome, state.ClusterTime) = (reader.Int32(), reader.Int64());
+        int configurationCount = reader.Int32();
+        long clusterTime = reader.Int64();
+        configurationsToCome = configurationCount;
+        state.ClusterTime = clusterTime;
         return state;
     }
 

@@ -16,7 +16,14 @@ internal static class Bisection
         while (low < end)
         {
             T middle = low + ((end - low) >> 1);
-            (low, end) = holds(middle, state) ? (low, middle) : (middle + T.One, end);
+            if (holds(middle, state))
+            {
+                end = middle;
+            }
+            else
+            {
+                low = middle + T.One;
+            }
         }
 
         return low;

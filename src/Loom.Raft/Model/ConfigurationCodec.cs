@@ -101,11 +101,9 @@ internal static class ConfigurationCodec
         {
             MemberId id = new(reader.UInt64());
             RequireAscending(ref previous, id);
-            (ulong incarnation, string name, string datacenter) = (
-                reader.UInt64(),
-                reader.ShortText(),
-                reader.ShortText()
-            );
+            ulong incarnation = reader.UInt64();
+            string name = reader.ShortText();
+            string datacenter = reader.ShortText();
             int role = reader.Byte();
             members[i] = new Member(
                 id,

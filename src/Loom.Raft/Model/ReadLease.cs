@@ -38,7 +38,8 @@ internal sealed record ReadLease(long Term, long Until, long Index, long Applied
     public long IndexFor<TScope>(TScope scope, Func<PendingEntry, TScope, bool> affects)
     {
         // Writes that share an entry have the same index. The chain ends only between two entries.
-        (long unknown, int seen) = (Index, 0);
+        long newestUnchecked = Index;
+        int seen = 0;
         for (PendingEntry? entry = Newest; entry is not null && entry.Index > Applied; entry = entry.Previous)
         {
             if (++seen > MaxPending || (entry.IsCommand && affects(entry, scope)))
@@ -46,9 +47,9 @@ internal sealed record ReadLease(long Term, long Until, long Index, long Applied
                 return entry.Index;
             }
 
-            unknown = entry.Index - 1;
+            newestUnchecked = entry.Index - 1;
         }
 
-        return unknown > Applied ? unknown : 0;
+        return newestUnchecked > Applied ? newestUnchecked : 0;
     }
 }

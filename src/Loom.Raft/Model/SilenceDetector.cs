@@ -98,16 +98,25 @@ internal sealed class SilenceDetector(long interval)
 
     private long FindUnusual()
     {
-        (long usual, long above) = (0, unusual + Precision);
+        long usual = 0;
+        long above = unusual + Precision;
         while (Suspicion(above) < Threshold)
         {
-            (usual, above) = (above, 2 * above);
+            usual = above;
+            above *= 2;
         }
 
         while (above - usual > Precision)
         {
             long middle = (usual + above) / 2;
-            (usual, above) = Suspicion(middle) < Threshold ? (middle, above) : (usual, middle);
+            if (Suspicion(middle) < Threshold)
+            {
+                usual = middle;
+            }
+            else
+            {
+                above = middle;
+            }
         }
 
         return above;

@@ -98,7 +98,10 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
     public InstallWork Installed(in OpenedState state)
     {
         InstallWork work = installing ?? throw new InvalidOperationException("no state was being installed");
-        (installing, State, handedOver, Members) = (null, state, state.Index, work.Manifest.Configuration);
+        installing = null;
+        State = state;
+        handedOver = state.Index;
+        Members = work.Manifest.Configuration;
         terms.RestartAt(state.Index, state.Term);
         return work;
     }

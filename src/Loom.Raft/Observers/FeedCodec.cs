@@ -39,7 +39,8 @@ internal static class FeedCodec
     public static Subscription DecodeSubscription(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
-        (long after, long largestWrite) = (reader.Int64(), reader.Int64());
+        long after = reader.Int64();
+        long largestWrite = reader.Int64();
         HistoryPosition position = new(0, reader.UInt64(), reader.Int64(), reader.Int64());
         Ancestry ancestry = Ancestry.Decode(ref reader);
         return new Subscription(after, largestWrite, position with { Cluster = ancestry.Cluster }, ancestry);

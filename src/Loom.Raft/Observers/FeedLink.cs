@@ -164,10 +164,16 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         long after = request.After;
         stage = Stage.Fed;
         connection.Send(FrameKind.Feed, source.BatchAfter(NoCursor).Parts);
-        (cursor, snapshot) =
-            after > 0 && source.Tail.Continues(after)
-                ? (after, null)
-                : (NoCursor, new FeedSnapshot(source, connection, after));
+        if (after > 0 && source.Tail.Continues(after))
+        {
+            snapshot = null;
+            cursor = after;
+        }
+        else
+        {
+            snapshot = new FeedSnapshot(source, connection, after);
+            cursor = NoCursor;
+        }
     }
 
     /// <summary>
@@ -177,7 +183,8 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     /// </summary>
     private bool Continues(Subscription request)
     {
-        (Lineage own, Ancestry theirs) = (source.Member.Lineage, request.Ancestry);
+        Lineage own = source.Member.Lineage;
+        Ancestry theirs = request.Ancestry;
         bool contains = own.Contains(request.Position);
         if (theirs.Cluster == 0 || (theirs.Cluster == own.Cluster && contains))
         {

@@ -60,7 +60,11 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     /// Forgets what the observer has received, and moves to the cluster history <paramref name="next"/>, as after a
     /// restore from a backup. The next source must belong to that history, and will send a snapshot.
     /// </summary>
-    public void Restart(Lineage next) => (Received, lineage) = (0, next);
+    public void Restart(Lineage next)
+    {
+        Received = 0;
+        lineage = next;
+    }
 
     /// <summary>Receives from the source until the connection fails. It ends only with an exception.</summary>
     /// <exception cref="InstallationException">A snapshot is damaged, or there is no space for it.</exception>
@@ -187,7 +191,8 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
         whole.Complete();
         _ = AppliedSection.Decode(whole.Manifest.At.Section.Span, new SessionTable(), out Lineage kept);
         lineage = kept with { Cluster = whole.Manifest.ClusterId, Index = whole.Manifest.At.Index };
-        (Received, awaitsSwitch) = (whole.Manifest.At.Index, true);
+        Received = whole.Manifest.At.Index;
+        awaitsSwitch = true;
         post(new SnapshotCollected(whole.Manifest, whole.HandOver()));
         FeedBatch[] behind = [.. held];
         Forget();
@@ -196,7 +201,9 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
 
     private void Forget()
     {
-        (inbound, progress, heldBytes) = (null, null, 0);
+        inbound = null;
+        progress = null;
+        heldBytes = 0;
         held.Clear();
     }
 }

@@ -50,7 +50,8 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
             return true;
         }
 
-        (at, DueAt) = (next, now + source.Pace.Spend(now, chunk.Bytes.Length));
+        at = next;
+        DueAt = now + source.Pace.Spend(now, chunk.Bytes.Length);
         ReadOnlyMemory<byte> head = source.Encode((at.Chunks, chunk.Cursor), static (writer, one) =>
             TransferCodec.Encode(writer, one.Chunks, new StateChunk(one.Cursor, default))
         );

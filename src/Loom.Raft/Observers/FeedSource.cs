@@ -53,7 +53,12 @@ internal sealed class FeedSource
         ILogger log
     )
     {
-        (Member, Tail, Options, Channels, Now, this.log) = (member, tail, options, channels, now, log);
+        Member = member;
+        Tail = tail;
+        Options = options;
+        Channels = channels;
+        Now = now;
+        this.log = log;
         Captures = new SharedCaptures(tail, member, now, log);
         Visits = new ObserverVisits(now, log);
         Pace = new SnapshotPace(options.SnapshotBytesPerSecond, () => member.IsBusy);
@@ -259,7 +264,8 @@ internal sealed class FeedSource
     {
         if (checkingSince == since)
         {
-            (checkingSince, checkAt) = (null, Now() + ElectionTimeout);
+            checkingSince = null;
+            checkAt = Now() + ElectionTimeout;
             if (!IsCurrent(index))
             {
                 HangUpAll("this member cannot confirm that it is current");

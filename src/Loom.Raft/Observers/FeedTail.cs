@@ -61,7 +61,10 @@ internal sealed class FeedTail
         lock (gate)
         {
             batches.Clear();
-            (first, bytes, baseIndex, lastIndex) = (0, 0, index, index);
+            first = 0;
+            bytes = 0;
+            baseIndex = index;
+            lastIndex = index;
         }
     }
 
@@ -75,10 +78,12 @@ internal sealed class FeedTail
         lock (gate)
         {
             batches.Add(batch);
-            (bytes, lastIndex) = (bytes + batch.Bytes, batch.Last);
+            bytes += batch.Bytes;
+            lastIndex = batch.Last;
             for (; bytes > MostBytes && first < batches.Count - 1; first++)
             {
-                (bytes, baseIndex) = (bytes - batches[first].Bytes, batches[first].Last);
+                bytes -= batches[first].Bytes;
+                baseIndex = batches[first].Last;
                 batches[first] = default;
             }
 

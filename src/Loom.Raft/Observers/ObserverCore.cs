@@ -40,7 +40,8 @@ internal sealed class ObserverCore
 
     public ObserverCore(ReplicaOptions options, long now)
     {
-        (this.options, lostAt) = (options, now);
+        this.options = options;
+        lostAt = now;
         random = new SeededRandom(options.Seed ^ options.Incarnation);
         Fed = new FedEntries(options, effects);
         (forwarder, proposer) = NewProposer();
@@ -227,7 +228,8 @@ internal sealed class ObserverCore
                 effects.StatusChanged = true;
                 break;
             case ApplyPaused e:
-                (applyPause, effects.StatusChanged) = (e.Reason, true);
+                applyPause = e.Reason;
+                effects.StatusChanged = true;
                 break;
             case HostFailed e:
                 Fail(e.Error);
@@ -266,7 +268,8 @@ internal sealed class ObserverCore
     {
         if (isBetweenHistories)
         {
-            (isBetweenHistories, noQuorum) = (false, false);
+            isBetweenHistories = false;
+            noQuorum = false;
             historiesLeft++;
         }
     }
@@ -274,7 +277,9 @@ internal sealed class ObserverCore
     private void OnSource(long now, MemberId source)
     {
         proposer.OnDisconnected(Source);
-        (Source, lostAt, effects.StatusChanged) = (source, now, true);
+        Source = source;
+        lostAt = now;
+        effects.StatusChanged = true;
         if (!source.IsNone)
         {
             noQuorum = isBetweenHistories;
@@ -394,7 +399,9 @@ internal sealed class ObserverCore
     {
         if (effects.Failure is null)
         {
-            (effects.Failure, effects.StatusChanged, effects.NextWake) = (error, true, long.MaxValue);
+            effects.Failure = error;
+            effects.StatusChanged = true;
+            effects.NextWake = long.MaxValue;
             effects.Forward.Clear();
             effects.Apply.Clear();
             End(RaftErrorCode.Failed);

@@ -43,14 +43,19 @@ internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<lon
         Sweep();
         if (!isCapturing && held.Count < Most && now() >= nextAt)
         {
-            (isCapturing, nextAt) = (true, now() + RetryPause);
+            isCapturing = true;
+            nextAt = now() + RetryPause;
             member.Capture(Add);
         }
 
         return null;
     }
 
-    public void Leave(SharedCapture shared) => (shared.Readers, shared.UsedAt) = (shared.Readers - 1, now());
+    public void Leave(SharedCapture shared)
+    {
+        shared.Readers--;
+        shared.UsedAt = now();
+    }
 
     /// <summary>
     /// Frees the captured snapshots that no observer is downloading, and that will not be given to another one.

@@ -38,9 +38,12 @@ internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
     /// <exception cref="WireException">The bytes are not the ping of an observer.</exception>
     public static (long Echo, ObserverClock Clock) DecodePing(ref WireReader reader, string name, long now)
     {
-        (long echo, long ahead) = (reader.Int64(), reader.Int64());
-        (long faster, long error) = (reader.Int64(), reader.Int64());
-        (long pause, long age) = (reader.Int64(), reader.Int64());
+        long echo = reader.Int64();
+        long ahead = reader.Int64();
+        long faster = reader.Int64();
+        long error = reader.Int64();
+        long pause = reader.Int64();
+        long age = reader.Int64();
         return (
             echo,
             new ObserverClock(

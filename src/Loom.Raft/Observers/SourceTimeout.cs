@@ -37,7 +37,13 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
     /// <summary>
     /// Starts over with the longest timeout, because nothing is known yet about the link to a new source.
     /// </summary>
-    public void Begin() => (link, sampledAt, longestWait, Current) = (new(Interval), now(), 0, Longest);
+    public void Begin()
+    {
+        link = new(Interval);
+        sampledAt = now();
+        longestWait = 0;
+        Current = Longest;
+    }
 
     /// <summary>
     /// Learns from a message for which the observer has waited since <paramref name="waitedSince"/>. Entries arrive
@@ -55,7 +61,8 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
         if (at - sampledAt >= Interval * 3 / 4)
         {
             link.Learn(Math.Max(Interval, longestWait));
-            (sampledAt, longestWait) = (at, 0);
+            sampledAt = at;
+            longestWait = 0;
             Current = Math.Min(Math.Max(link.Timeout, alarms.MinSilence(at)), Longest);
         }
     }

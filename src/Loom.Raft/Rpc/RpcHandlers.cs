@@ -78,7 +78,10 @@ internal sealed class RpcHandlers
     {
         try
         {
-            _ = Interlocked.Increment(ref observerConnections) <= MaxRunning && TryServe(connection, isObserver: true);
+            if (Interlocked.Increment(ref observerConnections) <= MaxRunning)
+            {
+                _ = TryServe(connection, isObserver: true);
+            }
         }
         finally
         {

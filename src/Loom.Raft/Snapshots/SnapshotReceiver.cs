@@ -88,7 +88,8 @@ internal sealed class SnapshotReceiver
     {
         lock (gate)
         {
-            (handedOver, beginAnew) = (false, true);
+            handedOver = false;
+            beginAnew = true;
             settled.Add(installation);
         }
         changed.Set();
@@ -295,7 +296,8 @@ internal sealed class SnapshotReceiver
         IStateInstallation installation = whole.HandOver();
         lock (gate)
         {
-            (handedOver, isExhausted) = (true, false);
+            handedOver = true;
+            isExhausted = false;
         }
         download.Drop();
         log.LogInformation(

@@ -339,7 +339,8 @@ internal sealed class SnapshotSender(
                 }
                 else
                 {
-                    (result, responded) = (captured, true);
+                    result = captured;
+                    responded = true;
                 }
                 Monitor.PulseAll(gate);
             }

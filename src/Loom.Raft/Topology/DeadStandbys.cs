@@ -64,7 +64,12 @@ internal sealed class DeadStandbys(MemberHealth members)
     public void Watch(long longestGap)
     {
         bool isNew = watchedSince == long.MinValue || members.Now - watchedAt > longestGap;
-        (watchedSince, watchedAt) = (isNew ? members.Now : watchedSince, members.Now);
+        if (isNew)
+        {
+            watchedSince = members.Now;
+        }
+
+        watchedAt = members.Now;
     }
 
     /// <summary>

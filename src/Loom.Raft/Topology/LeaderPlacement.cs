@@ -85,7 +85,8 @@ internal sealed class LeaderPlacement(
     /// <summary>Forgets what was observed, because this member is not the leader.</summary>
     public void Forget()
     {
-        (rests, cutMoves) = (true, (0, long.MinValue));
+        rests = true;
+        cutMoves = (0, long.MinValue);
         missedAt.Clear();
         countedBefore.Clear();
         windowBegan = long.MinValue;
@@ -123,7 +124,8 @@ internal sealed class LeaderPlacement(
         if (better is not null)
         {
             // If this member still leads at the next call, the attempt has failed.
-            (movedAt, rests) = (now, true);
+            movedAt = now;
+            rests = true;
         }
 
         return better;

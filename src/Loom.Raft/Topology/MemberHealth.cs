@@ -33,7 +33,10 @@ internal sealed class MemberHealth
     /// <param name="now">The current time.</param>
     public void Tick(MemberId leader, IReadOnlyList<PeerView> peers, long end, long now)
     {
-        (Leader, Peers, lastIndex, Now) = (leader, peers, end, now);
+        Leader = leader;
+        Peers = peers;
+        lastIndex = end;
+        Now = now;
         foreach (MemberId gone in since.Keys.Where(id => !IsWell(id)).ToArray())
         {
             since.Remove(gone);

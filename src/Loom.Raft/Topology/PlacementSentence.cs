@@ -28,7 +28,9 @@ internal static class PlacementSentence
     public static string Of(Configuration configuration)
     {
         PlacementProof proof = PlacementProof.Of(configuration);
-        (int members, int datacenters, int further) = (proof.AnyMembers, proof.AnyDatacenters, proof.FurtherMembers);
+        int members = proof.AnyMembers;
+        int datacenters = proof.AnyDatacenters;
+        int further = proof.FurtherMembers;
         bool byMember =
             configuration.Members.Select(m => m.Datacenter).Distinct(StringComparer.Ordinal).Count()
             == configuration.Members.Count;

@@ -31,7 +31,8 @@ internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Fu
             throw new IOException("the resolver of names does not respond");
         }
 
-        (IPEndPoint[]? found, string problem) = (null, "its name was not resolved in time");
+        IPEndPoint[]? found = null;
+        string problem = "its name was not resolved in time";
         Thread thread = new(Ask) { IsBackground = true, Name = "loom resolve" };
         _ = Interlocked.Increment(ref resolving);
         thread.UnsafeStart();

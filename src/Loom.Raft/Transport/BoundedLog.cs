@@ -90,7 +90,8 @@ internal sealed class BoundedLog(ILogger log, Func<long> now, int burst, long pa
                 leftOut++;
                 return false;
             }
-            (spent, leftOut) = (next, 0);
+            spent = next;
+            leftOut = 0;
             return true;
         }
     }

@@ -101,12 +101,16 @@ internal sealed class ChannelReceiver(
         if (kind == FrameKind.Message)
         {
             Message consensus = MessageCodec.Decode(body);
-            (message, from, to) = (consensus, consensus.From, consensus.To);
+            message = consensus;
+            from = consensus.From;
+            to = consensus.To;
         }
         else
         {
             ForwardMessage forward = ForwardCodec.Decode(body);
-            (message, from, to) = (forward, forward.From, forward.To);
+            message = forward;
+            from = forward.From;
+            to = forward.To;
         }
         // The handshake has established who the peer is. It may not send messages in another member's name.
         if (from != peer.Target.Id || to != self)

@@ -52,7 +52,9 @@ internal sealed class ClockComparison
         if (pong.Process != process)
         {
             samples.Clear();
-            (process, differsUntil, Reading) = (pong.Process, long.MinValue, default);
+            process = pong.Process;
+            differsUntil = long.MinValue;
+            Reading = default;
         }
 
         Sample newest = new(pong.Echo, pong.Clock, now);
@@ -138,7 +140,8 @@ internal sealed class ClockComparison
             for (int older = 0; older < newer; older++)
             {
                 (long theirs, long least, long most) = samples[newer].Since(samples[older]);
-                (double slowest, double fastest) = ((double)theirs / most, (double)theirs / least);
+                double slowest = (double)theirs / most;
+                double fastest = (double)theirs / least;
                 if (least > 0 && (best is not { } known || (fastest - slowest) / 2 <= known.Error))
                 {
                     best = new ClockRate(((slowest + fastest) / 2) - 1, (fastest - slowest) / 2);

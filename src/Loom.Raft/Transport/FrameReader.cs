@@ -22,8 +22,12 @@ internal sealed class FrameReader
     /// <summary>The kind and length of the message whose chunks are arriving, or null if there is none.</summary>
     private (FrameKind Kind, int Length)? announced;
 
-    private FrameReader(int inputBytes, int keptBytes, bool isChannel) =>
-        (input, this.keptBytes, this.isChannel) = (new byte[inputBytes], keptBytes, isChannel);
+    private FrameReader(int inputBytes, int keptBytes, bool isChannel)
+    {
+        input = new byte[inputBytes];
+        this.keptBytes = keptBytes;
+        this.isChannel = isChannel;
+    }
 
     /// <summary>
     /// Returns a reader for a connection that carries consensus messages or proposals, where short messages may pass
@@ -50,7 +54,8 @@ internal sealed class FrameReader
     public Memory<byte> MakeRoom()
     {
         input.AsSpan(from, filled - from).CopyTo(input);
-        (filled, from) = (filled - from, 0);
+        filled -= from;
+        from = 0;
         if (filled == input.Length)
         {
             Array.Resize(ref input, LongestFrame);
@@ -71,7 +76,8 @@ internal sealed class FrameReader
     /// <exception cref="WireException">The peer violated the protocol.</exception>
     public bool TryTake(int maxBytes, out (FrameKind Kind, ReadOnlyMemory<byte> Body)? message, out bool isChunk)
     {
-        (message, isChunk) = (null, false);
+        message = null;
+        isChunk = false;
         ReleaseAssembly();
         if (!Frame.TryRead(input.AsSpan(from, filled - from), out FrameKind kind, out ReadOnlySpan<byte> body))
         {
@@ -105,7 +111,8 @@ internal sealed class FrameReader
         }
         WireReader reader = new(chunk);
         int length = Allowed(reader.UInt32(), maxBytes);
-        (announced, assembled) = (((FrameKind)reader.Byte(), length), 0);
+        announced = ((FrameKind)reader.Byte(), length);
+        assembled = 0;
         if (isChannel)
         {
             assembly = ArrayPool<byte>.Shared.Rent(length);

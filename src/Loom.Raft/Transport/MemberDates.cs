@@ -72,7 +72,9 @@ internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
                 || now - (steppedAt ??= now) >= StepDelay
             )
             {
-                (date.Offset, steppedAt, Disagree) = (own, null, false);
+                date.Offset = own;
+                steppedAt = null;
+                Disagree = false;
             }
         }
     }
@@ -81,7 +83,8 @@ internal sealed class MemberDates(AgreedDate date, ulong process, long memory)
     {
         Forget(now);
         long[] all = [.. heard.Values.Select(one => one.Own).Append(date.OwnOffset).Order()];
-        (long early, long late) = (all[(all.Length - 1) / 2], all[all.Length / 2]);
+        long early = all[(all.Length - 1) / 2];
+        long late = all[all.Length / 2];
         long? soFar = date.Offset ?? heard.Values.Min(one => one.Agreed);
         Disagree = soFar is null && late - early > WidestGap;
         if (!Disagree)

@@ -18,7 +18,7 @@ internal sealed class OutgoingMessage(FrameKind kind, IReadOnlyList<ReadOnlyMemo
         int start = writer.Length;
         _ = writer.Reserve(Frame.HeaderSize);
         FrameKind frame = (part, offset) == (0, 0) ? Begin(writer) : FrameKind.ChunkNext;
-        for (; part < parts.Count; (part, offset) = (part + 1, 0))
+        while (part < parts.Count)
         {
             ReadOnlySpan<byte> rest = parts[part].Span[offset..];
             int size = Math.Min(rest.Length, start + Frame.HeaderSize + Frame.MaxBody - writer.Length);
@@ -28,6 +28,9 @@ internal sealed class OutgoingMessage(FrameKind kind, IReadOnlyList<ReadOnlyMemo
                 offset += size;
                 break;
             }
+
+            part++;
+            offset = 0;
         }
 
         Frame.Seal(writer.Patch(start), frame);

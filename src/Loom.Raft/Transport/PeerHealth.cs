@@ -61,7 +61,8 @@ internal sealed class PeerHealth(long pingInterval)
             clocks.Add(pong, now);
             rtt = double.IsNaN(rtt) ? sample : rtt + (sample - rtt) / 4;
             pongs = (pongs + 1) % roundTrips.Length;
-            (roundTrips[pongs], answeredPingAt) = (now - pong.Echo, pong.Echo);
+            roundTrips[pongs] = now - pong.Echo;
+            answeredPingAt = pong.Echo;
         }
     }
 

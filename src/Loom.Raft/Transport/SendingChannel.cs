@@ -280,7 +280,8 @@ internal sealed class SendingChannel : IDisposable
         {
             return true;
         }
-        (target, isElsewhere) = (now, false);
+        target = now;
+        isElsewhere = false;
         if (reachedAt?.SequenceEqual(now.Urls) == true)
         {
             return true;
@@ -338,7 +339,8 @@ internal sealed class SendingChannel : IDisposable
     {
         lock (socketGate)
         {
-            (socket, connecting) = (dialling, true);
+            socket = dialling;
+            connecting = true;
         }
         ObjectDisposedException.ThrowIf(stopping, this);
     }
@@ -373,7 +375,8 @@ internal sealed class SendingChannel : IDisposable
         lock (socketGate)
         {
             PeerDial.HangUp(socket);
-            (socket, connecting) = (null, false);
+            socket = null;
+            connecting = false;
         }
         writer.Close();
         if (was)

@@ -27,7 +27,10 @@ internal sealed class DemoApplication : IAsyncDisposable
 
     public DemoApplication(DemoCluster cluster, string site, DemoLedger ledger, int seed)
     {
-        (this.cluster, this.site, this.ledger, this.seed) = (cluster, site, ledger, seed);
+        this.cluster = cluster;
+        this.site = site;
+        this.ledger = ledger;
+        this.seed = seed;
         client = new LoomClient(
             new LoomClientOptions { Endpoints = [.. cluster.Nodes.Select(node => node.Endpoint)], Datacenter = site }
         );

@@ -61,7 +61,8 @@ internal sealed class DemoJobAudit(ILoomStore store)
             int open = jobs.Count(job => job.State is JobState.Waiting or JobState.Running);
             if (open < fewest)
             {
-                (fewest, until) = (open, Environment.TickCount64 + (long)Timeout.TotalMilliseconds);
+                fewest = open;
+                until = Environment.TickCount64 + (long)Timeout.TotalMilliseconds;
             }
 
             if (open == 0 || Environment.TickCount64 > until)

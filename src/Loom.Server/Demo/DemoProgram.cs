@@ -102,7 +102,8 @@ internal static class DemoProgram
 
     private static void Print(DemoOptions options, DemoResult result, TextWriter narration)
     {
-        (AuditResult audit, JobAuditResult jobs) = (result.Audit, result.Jobs);
+        AuditResult audit = result.Audit;
+        JobAuditResult jobs = result.Jobs;
         foreach (ReadTime time in result.ReadTimes)
         {
             narration.WriteLine(

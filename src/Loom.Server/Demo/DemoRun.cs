@@ -252,11 +252,11 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             double seconds = (clock.Elapsed - last).TotalSeconds;
             if (seconds >= 0.5)
             {
-                (writeRate, readRate) = (
-                    (ledger.Acknowledged - writes) / seconds,
-                    (ledger.LocalReads - reads) / seconds
-                );
-                (writes, reads, last) = (ledger.Acknowledged, ledger.LocalReads, clock.Elapsed);
+                writeRate = (ledger.Acknowledged - writes) / seconds;
+                readRate = (ledger.LocalReads - reads) / seconds;
+                writes = ledger.Acknowledged;
+                reads = ledger.LocalReads;
+                last = clock.Elapsed;
             }
 
             view.Show(

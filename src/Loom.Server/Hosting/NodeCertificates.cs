@@ -86,10 +86,8 @@ internal static class NodeCertificates
         try
         {
             TlsFiles files = new(options, static () => Environment.TickCount64 * 1_000_000, log);
-            (DateTime from, DateTime until) = (
-                files.Current.Leaf.NotBefore.ToUniversalTime(),
-                files.Current.Leaf.NotAfter.ToUniversalTime()
-            );
+            DateTime from = files.Current.Leaf.NotBefore.ToUniversalTime();
+            DateTime until = files.Current.Leaf.NotAfter.ToUniversalTime();
             DateTime now = DateTime.UtcNow;
             if (now < from || now > until)
             {

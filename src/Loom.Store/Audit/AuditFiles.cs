@@ -117,7 +117,9 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         {
             segments.Clear();
             segments.AddRange(found);
-            (Cluster, last, totalBytes) = (cluster, end, found.Sum(segment => segment.Length));
+            Cluster = cluster;
+            last = end;
+            totalBytes = found.Sum(segment => segment.Length);
         }
 
         // Open the newest file, because a killed process may have left unflushed bytes that the next flush must cover.
@@ -147,7 +149,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
                 Length = segments[^1].Length + frames.Length,
                 IsOrdinary = segments[^1].IsOrdinary && !frames.HasAdministrative,
             };
-            (last, totalBytes) = (end, totalBytes + frames.Length);
+            last = end;
+            totalBytes += frames.Length;
         }
     }
 
@@ -237,10 +240,12 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
     private static (long Length, AuditPosition End) Scan(string path)
     {
         using FileStream file = OpenToRead(path);
-        (long length, AuditPosition end) = (0, AuditPosition.Start);
+        long length = 0;
+        AuditPosition end = AuditPosition.Start;
         while (AuditFrame.Read(file) is { } frame && frame.At.IsAfter(end))
         {
-            (length, end) = (length + frame.Length, frame.At);
+            length += frame.Length;
+            end = frame.At;
         }
 
         return (length, end);
@@ -297,7 +302,8 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
         }
 
         newest?.Dispose();
-        (newest, mayContinue) = (file, true);
+        newest = file;
+        mayContinue = true;
         lock (gate)
         {
             segments.Add(new AuditSegment(frames.First, path, 0) { IsOrdinary = true });

@@ -25,7 +25,9 @@ internal sealed class AuditReader
     /// <exception cref="LoomException">InvalidRequest: the query's cursor is not valid.</exception>
     public AuditReader(AuditFeed feed, AuditQuery query)
     {
-        (this.feed, this.query, cluster) = (feed, query, feed.Files.Cluster);
+        this.feed = feed;
+        this.query = query;
+        cluster = feed.Files.Cluster;
         prefix = Encoding.UTF8.GetBytes(query.KeyPrefix ?? "");
         if (query.AfterCursor is { Length: > 0 } cursor)
         {
@@ -72,7 +74,8 @@ internal sealed class AuditReader
             AddGap(loss.Through, loss.Reason, TimeProvider.System.GetUtcNow());
         }
 
-        (List<AuditRecord> read, page) = (page, []);
+        List<AuditRecord> read = page;
+        page = [];
         return read;
     }
 
@@ -95,7 +98,9 @@ internal sealed class AuditReader
     {
         if (view.Segment.Path != path)
         {
-            (segment, path, offset) = (view.Segment.First, view.Segment.Path, 0);
+            segment = view.Segment.First;
+            path = view.Segment.Path;
+            offset = 0;
         }
 
         bool isIntact = offset >= view.Segment.Length || ReadFrames(view);
@@ -113,7 +118,8 @@ internal sealed class AuditReader
         if (view.Next is { } next)
         {
             // If frames were lost here, the first frame there shows it.
-            (segment, offset) = (next, 0);
+            segment = next;
+            offset = 0;
             return false;
         }
 

@@ -35,7 +35,8 @@ internal sealed class FrameBuffer
     public void Clear()
     {
         writer.Clear();
-        (HasRecord, HasAdministrative) = (false, false);
+        HasRecord = false;
+        HasAdministrative = false;
     }
 
     /// <summary>Adds an encoded audit record from another audit file to this buffer, unchanged.</summary>

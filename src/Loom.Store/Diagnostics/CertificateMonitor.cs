@@ -40,7 +40,10 @@ internal sealed class CertificateMonitor : IDisposable
         TimeProvider time
     )
     {
-        (this.inUse, this.meter, this.log, this.time) = (inUse, meter, log, time);
+        this.inUse = inUse;
+        this.meter = meter;
+        this.log = log;
+        this.time = time;
         _ = meter.CreateObservableGauge(
             $"loom.{port}_certificate.expiry_timestamp",
             () => Measure(certificate => certificate.NotAfter),

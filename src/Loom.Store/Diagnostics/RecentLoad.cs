@@ -44,7 +44,8 @@ internal sealed class RecentLoad : IDisposable
 
     public LoadReport Report()
     {
-        (LoadReport then, LoadReport now) = (samples[0], totals());
+        LoadReport then = samples[0];
+        LoadReport now = totals();
         return new LoadReport(
             Math.Round(now.Seconds - then.Seconds, 3),
             now.LocalReads - then.LocalReads,

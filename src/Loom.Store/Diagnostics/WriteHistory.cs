@@ -40,7 +40,8 @@ internal sealed class WriteHistory : IDisposable
 
     public WriteHistory(WriteTimes times, TimeProvider time)
     {
-        (this.times, this.time) = (times, time);
+        this.times = times;
+        this.time = time;
         opened = time.GetTimestamp();
         timer = time.CreateTimer(_ => Keep(), null, Interval, Interval);
     }
@@ -59,17 +60,18 @@ internal sealed class WriteHistory : IDisposable
             double began = oldest;
             foreach (Sample sample in samples.Append(open))
             {
-                (double young, double old) = (open.End - sample.End, open.End - began);
+                double endAge = open.End - sample.End;
+                double startAge = open.End - began;
                 began = sample.End;
 
                 // A sample may lie in several steps, and each gets its share.
-                for (int i = (int)Math.Min(Steps, young / width); i < Steps && i * width < old; i++)
+                for (int i = (int)Math.Min(Steps, endAge / width); i < Steps && i * width < startAge; i++)
                 {
-                    double shared = Math.Min(old, (i + 1) * width) - Math.Max(young, i * width);
+                    double shared = Math.Min(startAge, (i + 1) * width) - Math.Max(endAge, i * width);
                     if (shared > 0)
                     {
                         steps[i].Seconds += shared;
-                        steps[i].Writes += sample.Writes * shared / (old - young);
+                        steps[i].Writes += sample.Writes * shared / (startAge - endAge);
                         steps[i].P99 = Math.Max(steps[i].P99, sample.P99Microseconds);
                     }
                 }

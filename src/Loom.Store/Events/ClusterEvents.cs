@@ -22,7 +22,9 @@ internal sealed class ClusterEvents : IDisposable
 
     public ClusterEvents(EventJournal journal, IRaftNode node, LoomOptions options)
     {
-        (this.journal, this.node, this.options) = (journal, node, options);
+        this.journal = journal;
+        this.node = node;
+        this.options = options;
         registration = node.Rpc.Handle(Topic, (request, _) => new(Respond(request.Span)));
     }
 

@@ -32,7 +32,8 @@ internal sealed class EventKeeper : IAsyncDisposable
 
     public EventKeeper(EventJournal journal, IRaftNode node, LoomOptions options)
     {
-        (this.journal, this.node) = (journal, node);
+        this.journal = journal;
+        this.node = node;
         file = new JournalFile(options.DataDirectory);
         log = LogOf(journal);
         changes = new StatusChanges(log, options);

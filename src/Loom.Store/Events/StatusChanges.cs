@@ -132,7 +132,8 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
     {
         foreach (Member member in now.Members)
         {
-            (string title, string role) = (Title(member), RoleOf(member));
+            string title = Title(member);
+            string role = RoleOf(member);
             if (before.Find(member.Id) is not { } was)
             {
                 log.LogInformation(JournalEvents.MemberAdded, "{Member} is added with the role {Role}", title, role);

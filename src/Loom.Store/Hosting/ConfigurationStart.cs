@@ -92,7 +92,8 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
             return;
         }
 
-        (said, saidAt) = (awaited, Environment.TickCount64);
+        said = awaited;
+        saidAt = Environment.TickCount64;
         log.LogWarning(
             StoreEvents.ConfigurationAwaited,
             "The configuration from the store is awaited: {Awaited}. The application is not ready until it is there",

@@ -109,7 +109,8 @@ internal sealed class LinkProbe(IRaftNode node)
         double offset = BinaryPrimitives.ReadInt64LittleEndian(response.Bytes.Span) - sent - error;
         if (!link.HasAnswered || Milliseconds(error) < link.ClockErrorMilliseconds)
         {
-            (link.ClockOffsetMilliseconds, link.ClockErrorMilliseconds) = (Milliseconds(offset), Milliseconds(error));
+            link.ClockOffsetMilliseconds = Milliseconds(offset);
+            link.ClockErrorMilliseconds = Milliseconds(error);
         }
 
         link.RoundTripMilliseconds = Math.Min(

@@ -24,7 +24,9 @@ internal sealed class MemberInspector : IDisposable
 
     public MemberInspector(IRaftNode node, StoreReplica replica, StoreMetrics metrics)
     {
-        (this.node, this.replica, this.metrics) = (node, replica, metrics);
+        this.node = node;
+        this.replica = replica;
+        this.metrics = metrics;
         flushes = new FlushTimes(replica.Options.DataDirectory);
         probe = new LinkProbe(node);
         machine = new OwnMachine(replica.Options);
@@ -101,7 +103,8 @@ internal sealed class MemberInspector : IDisposable
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);
         (DateTimeOffset Began, long Keys)? backup = replica.LastBackup();
-        (root.LastBackup, root.IsLastBackupEmpty) = (backup?.Began, backup?.Keys == 0);
+        root.LastBackup = backup?.Began;
+        root.IsLastBackupEmpty = backup?.Keys == 0;
         root.BackupProblem = replica.BackupProblem();
         root.GaveBackup = replica.Events?.HasGivenBackupSince(DateTimeOffset.UtcNow.AddDays(-7)) == true;
         root.TopWriter = replica.Observer?.Writers.Top() is { MayFlood: true } top ? top : null;

@@ -16,7 +16,8 @@ internal static class MemberReports
     /// <param name="port">The member's client port, or null if it has none.</param>
     public static MemberReport Of(LoomStatus status, LoadReport load, IClientPort? port)
     {
-        (RaftNodeStatus raft, Configuration cluster) = (status.Raft, status.Configuration);
+        RaftNodeStatus raft = status.Raft;
+        Configuration cluster = status.Configuration;
         return new MemberReport
         {
             ClusterId = raft.ClusterId,

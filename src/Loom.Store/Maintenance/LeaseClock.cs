@@ -26,7 +26,8 @@ internal sealed class LeaseClock
         {
             if (raft.LogTime != stamp || raft.NoQuorum)
             {
-                (stamp, seenAt) = (raft.LogTime, now);
+                stamp = raft.LogTime;
+                seenAt = now;
             }
 
             bool leads = raft.Leader == raft.MemberId;

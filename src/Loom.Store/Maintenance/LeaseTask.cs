@@ -75,7 +75,8 @@ internal sealed class LeaseTask(TimeSpan heartbeat)
 
         if (ledTerm != seen.Term)
         {
-            (ledTerm, ledSince) = (seen.Term, now);
+            ledTerm = seen.Term;
+            ledSince = now;
         }
 
         if (!seen.Any || now - ledSince < 2 * heartbeat.TotalMilliseconds)

@@ -245,7 +245,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     {
         if (raft.AppliedIndex != applied)
         {
-            (applied, appliedAt) = (raft.AppliedIndex, Now);
+            applied = raft.AppliedIndex;
+            appliedAt = Now;
         }
 
         return applied > 0 && Now - appliedAt >= QuietMilliseconds && machine.Current.Leases == 0;

@@ -85,14 +85,15 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
     private string Quota(long quota)
     {
         long used = before.SizeInUseBytes;
-        (string clear, string left) = (OptionText.Size(SpaceTask.ClearBelow(quota)), OptionText.Size(quota - used));
+        string threshold = OptionText.Size(SpaceTask.ClearBelow(quota));
+        string left = OptionText.Size(quota - used);
         const string Dropped = "The oldest history is dropped for good, as far as writes need its room.";
         string follows =
             quota == 0 ? "Only the disks and the memory limit it."
-            : used >= quota ? $"That fills the quota. {Dropped} Puts are refused until the state is below {clear}."
+            : used >= quota ? $"That fills the quota. {Dropped} Puts are refused until the state is below {threshold}."
             : used < SpaceTask.ClearBelow(quota) ? $"It may grow by {left}."
             : before.Alarms.Any(alarm => alarm.Kind == AlarmKind.NoSpace)
-                ? $"That is near the quota. {Dropped} Puts stay refused until the state is below {clear}."
+                ? $"That is near the quota. {Dropped} Puts stay refused until the state is below {threshold}."
             : $"That is near the quota. {Dropped} Puts are refused after {left} more.";
         return $"The state has {OptionText.Size(used)}. {follows}";
     }

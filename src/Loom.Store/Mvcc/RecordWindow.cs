@@ -23,7 +23,8 @@ internal sealed class RecordWindow
     public Memory<byte> MoveTo(long place, int count)
     {
         bytes = bytes.Length >= count ? bytes : new byte[Math.Max(count, 2 * bytes.Length)];
-        (from, length) = (place, count);
+        from = place;
+        length = count;
         return bytes.AsMemory(0, count);
     }
 }

@@ -166,7 +166,8 @@ internal static class RecordCopies
                 continue;
             }
 
-            (uint checksum, byte[] copy) = (reader.ReadUInt32(), reader.ReadBytes()!.Value.ToArray());
+            uint checksum = reader.ReadUInt32();
+            byte[] copy = reader.ReadBytes()!.Value.ToArray();
             if (!(isWhole = checksum == RecordChecksum.Of(keyOf(next), copy)))
             {
                 break;

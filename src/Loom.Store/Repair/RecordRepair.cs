@@ -267,7 +267,9 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
             // An observer's offer may have come first.
             if (fits && record.Stage is DamageStage.Wanted or DamageStage.Lost)
             {
-                (record.Copy, record.Source, record.Stage) = (copy, source, DamageStage.Fetched);
+                record.Copy = copy;
+                record.Source = source;
+                record.Stage = DamageStage.Fetched;
                 Interlocked.Add(ref unwrittenBytes, copy.Length);
             }
         }

@@ -75,7 +75,8 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         Batch.Begin(revision);
         IndexedPuts.Clear();
         indexedValues = null;
-        (KeysSeen, Sum) = (0, 0);
+        KeysSeen = 0;
+        Sum = 0;
         CompactRevision = compactRevision;
         Alarms = alarms;
         Auth = auth;

@@ -98,14 +98,17 @@ internal sealed class WriteBatch
         // Clearing a table takes time in proportion to its capacity, so replace one that is far too large.
         newest = newest.Capacity > 8 * Math.Max(hashed, 512) ? new(KeyEquality.Instance) : newest;
         newest.Clear();
-        (hashed, sorted) = (0, 0);
+        hashed = 0;
+        sorted = 0;
         Deletes = false;
         CompactTo = null;
         Erases = false;
         Alarms = null;
         Auth = null;
         Tokens = [];
-        (importedRevision, SetsImport, Import) = (null, false, null);
+        importedRevision = null;
+        SetsImport = false;
+        Import = null;
 
         // One huge delete must not pin its memory for ever.
         if (changes.Capacity > 65_536)
@@ -123,7 +126,11 @@ internal sealed class WriteBatch
 
     public void EndLease(in Lease lease) => leases.Add(new LeaseChange(lease, Ends: true));
 
-    public void SetImport(ImportState? import) => (SetsImport, Import) = (true, import);
+    public void SetImport(ImportState? import)
+    {
+        SetsImport = true;
+        Import = import;
+    }
 
     /// <summary>
     /// Sets the revision that the store has after this log entry. Only an import from etcd does that, because it brings

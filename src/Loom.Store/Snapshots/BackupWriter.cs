@@ -55,7 +55,9 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
                 BackupArchive.WriteFrame(piece, BackupFrameKind.Manifest, ++number, default, snapshot.Manifest.Span);
                 return Count();
             case Stage.Chunks when snapshot.State.Read(cursor, ChunkBytes) is { } chunk:
-                (cursor, chunks, stateBytes) = (chunk.Cursor, chunks + 1, stateBytes + chunk.Bytes.Length);
+                cursor = chunk.Cursor;
+                chunks++;
+                stateBytes += chunk.Bytes.Length;
                 BackupArchive.WriteFrame(piece, BackupFrameKind.Chunk, ++number, cursor.Span, chunk.Bytes.Span);
                 return Count();
             case Stage.Chunks:

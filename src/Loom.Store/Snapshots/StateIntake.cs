@@ -81,7 +81,8 @@ internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
 
     private void Verify(StateRecord record)
     {
-        (RecordKey at, MachineState state) = (record.At, header.State);
+        RecordKey at = record.At;
+        MachineState state = header.State;
         if (KeyOf(record).IsEmpty)
         {
             throw StateChunkCodec.Damaged($"record {at.Main}.{at.Sub} has an empty key");

@@ -97,7 +97,8 @@ internal sealed class AlarmTable
         Alarm[] alarms = new Alarm[count];
         for (int i = 0; i < count; i++)
         {
-            (byte kind, byte flags) = (reader.Byte(), reader.Byte());
+            byte kind = reader.Byte();
+            byte flags = reader.Byte();
             if (kind is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LostWrites || (flags & ~Automatic) != 0)
             {
                 throw StateErrors.Unknown($"An alarm has kind {kind} and flags {flags}");

@@ -150,7 +150,14 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
                 return true;
             }
 
-            (at, high) = order < 0 ? (middle + 1, high) : (at, middle);
+            if (order < 0)
+            {
+                at = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return false;

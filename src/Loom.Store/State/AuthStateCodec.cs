@@ -108,8 +108,10 @@ internal static class AuthStateCodec
             throw StateErrors.Unknown($"The table of users and roles has flags {flags}");
         }
 
-        (long revision, long enabledRevision) = (reader.Int64(), reader.Int64());
-        (uint users, uint roles) = (reader.UInt32(), reader.UInt32());
+        long revision = reader.Int64();
+        long enabledRevision = reader.Int64();
+        uint users = reader.UInt32();
+        uint roles = reader.UInt32();
         if (
             revision < 1
             || enabledRevision < 0

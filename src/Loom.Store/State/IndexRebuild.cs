@@ -45,8 +45,10 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// </summary>
     public IndexRebuild(StateHeader header)
     {
-        (revision, compactRevision) = (header.State.Revision, header.State.CompactRevision);
-        (named, leases) = (header.Content, header.State.Leases);
+        revision = header.State.Revision;
+        compactRevision = header.State.CompactRevision;
+        named = header.Content;
+        leases = header.State.Leases;
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
 
@@ -204,7 +206,8 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     private void Note(ReadOnlySpan<byte> bytes, in Arrival record)
     {
-        (KeyChange change, RecordMark mark) = (record.Change, record.Mark);
+        KeyChange change = record.Change;
+        RecordMark mark = record.Mark;
         int id = loader.Find(bytes, out bool isNew);
         ref KeyState key = ref loader.Draft(id);
         if (!isNew && change.At.CompareTo(key.Head.At) <= 0)
@@ -222,8 +225,10 @@ internal sealed class IndexRebuild : IRecordRebuild
             KeepOlder(ref key, key.Head, key.Mark, newer: change.At);
         }
 
-        (key.Head, key.Mark) = (change, mark);
-        (key.Create, key.Version) = change.IsDeleted ? (0, 0) : (record.Create, record.Version);
+        key.Head = change;
+        key.Mark = mark;
+        key.Create = change.IsDeleted ? 0 : record.Create;
+        key.Version = change.IsDeleted ? 0 : record.Version;
         if (!change.IsDeleted && record.Lease != 0)
         {
             leaseOfKey[id] = record.Lease;

@@ -57,7 +57,8 @@ internal sealed record MachineState(
 
     public byte[] Encode()
     {
-        (int alarmBytes, int leaseBytes) = (Alarms.EncodedBytes, Leases.EncodedBytes);
+        int alarmBytes = Alarms.EncodedBytes;
+        int leaseBytes = Leases.EncodedBytes;
         WireWriter writer = new(
             HeaderBytes
                 + (Times.Count * TimeBytes)
@@ -95,13 +96,16 @@ internal sealed record MachineState(
             throw StateErrors.OtherFormat(Part, format, $"{Format} and {FormatWithImport}");
         }
 
-        (long revision, long compacted, long epoch) = (reader.Int64(), reader.Int64(), reader.Int64());
+        long revision = reader.Int64();
+        long compacted = reader.Int64();
+        long epoch = reader.Int64();
         if (revision < 1 || compacted < -1 || compacted > revision || epoch < 0)
         {
             throw Damaged($"revision {revision}, compacted {compacted}, epoch {epoch}");
         }
 
-        (int alarmBytes, int leaseBytes) = (reader.Int32(), reader.Int32());
+        int alarmBytes = reader.Int32();
+        int leaseBytes = reader.Int32();
         int timeCount = reader.Int32();
         long erased = reader.Int64();
         if (erased < 0 || erased > Math.Max(0, compacted))

@@ -148,11 +148,19 @@ internal sealed class RevisionTimes(IEnumerable<RevisionTime> stored)
     /// </summary>
     private int CountWhile(Func<RevisionTime, bool> holds)
     {
-        (int low, int high) = (0, marks.Count);
+        int low = 0;
+        int high = marks.Count;
         while (low < high)
         {
             int middle = (low + high) / 2;
-            (low, high) = holds(marks[middle]) ? (middle + 1, high) : (low, middle);
+            if (holds(marks[middle]))
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return low;

@@ -119,8 +119,11 @@ internal sealed record CheckpointFile
 
     private static CheckpointFile Read(WireReader reader)
     {
-        (ulong cluster, ulong member, long generation) = (reader.UInt64(), reader.UInt64(), reader.Int64());
-        (long index, long term) = (reader.Int64(), reader.Int64());
+        ulong cluster = reader.UInt64();
+        ulong member = reader.UInt64();
+        long generation = reader.Int64();
+        long index = reader.Int64();
+        long term = reader.Int64();
         return new CheckpointFile
         {
             ClusterId = cluster,

@@ -93,7 +93,8 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
         for (int waited = 0, silent = 0; !read.Wait(1000); waited++)
         {
             long now = Volatile.Read(ref ended);
-            (silent, before) = (now == before ? silent + 1 : 0, now);
+            silent = now == before ? silent + 1 : 0;
+            before = now;
             if (silent >= TimeoutSeconds || waited >= BusyTimeoutSeconds)
             {
                 errors.Report(new IOException("a read of a record did not end"));

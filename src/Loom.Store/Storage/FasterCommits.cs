@@ -26,7 +26,8 @@ internal sealed class FasterCommits : ICheckpointManager
     public Guid Offer(byte[] log, long from)
     {
         HybridLogRecoveryInfo info = Parse(log);
-        (info.beginAddress, info.headAddress) = (from, Math.Max(from, info.headAddress));
+        info.beginAddress = from;
+        info.headAddress = Math.Max(from, info.headAddress);
         lock (gate)
         {
             metadata = info.ToByteArray();

@@ -231,7 +231,8 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     {
         try
         {
-            (LogExtent extent, RecordLogScan scan) = (from.Load.Extent, from.Load.Scan);
+            LogExtent extent = from.Load.Extent;
+            RecordLogScan scan = from.Load.Scan;
             Recover(commits, from.Log, extent.Hot, extent.End);
             for (long at = Math.Max(extent.Hot, store.Log.HeadAddress); at < extent.End; at = scan.EndOfPage(at))
             {

@@ -62,7 +62,10 @@ internal sealed class HintCodec
     public void Begin(long from)
     {
         bytes.ResetWrittenCount();
-        (first, address, main, keyLength) = (from, from, 0, 0);
+        first = from;
+        address = from;
+        main = 0;
+        keyLength = 0;
     }
 
     /// <summary>
@@ -123,7 +126,8 @@ internal sealed class HintCodec
         Put(ref rest, (ulong)mark.Bytes);
         PutWord(ref rest, mark.Hash);
         bytes.Advance(room.Length - rest.Length);
-        (address, main) = (place, at.Main);
+        address = place;
+        main = at.Main;
         SetKey(shared, own);
     }
 
@@ -170,17 +174,21 @@ internal sealed class HintCodec
     /// </summary>
     public void Read(HintBlock block, long from, long until, RecordVisitor visit)
     {
-        (address, main, keyLength) = (block.From, 0, 0);
+        address = block.From;
+        main = 0;
+        keyLength = 0;
         for (ReadOnlySpan<byte> rest = block.Records.Span; !rest.IsEmpty; )
         {
             address += (long)Take(ref rest) * 8;
             main += TakeSigned(ref rest);
             RecordKey at = new(main, (int)TakeSigned(ref rest));
             ulong flags = Take(ref rest);
-            (int shared, int own) = ((int)Take(ref rest), (int)Take(ref rest));
-            SetKey(shared, rest[..own]);
-            rest = rest[own..];
-            (long create, long version) = (main - TakeSigned(ref rest), (long)Take(ref rest));
+            int prefixLength = (int)Take(ref rest);
+            int suffixLength = (int)Take(ref rest);
+            SetKey(prefixLength, rest[..suffixLength]);
+            rest = rest[suffixLength..];
+            long create = main - TakeSigned(ref rest);
+            long version = (long)Take(ref rest);
             long lease = (flags & HasLease) != 0 ? (long)TakeWord(ref rest) : 0;
             int length = (int)Take(ref rest);
             RecordMark mark = new(TakeWord(ref rest), length, lease != 0);

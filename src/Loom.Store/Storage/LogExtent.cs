@@ -17,7 +17,8 @@ internal readonly record struct LogExtent(long Begin, long End, long Hot)
         try
         {
             HybridLogRecoveryInfo info = FasterCommits.Parse(checkpoint.Log);
-            (long begin, long end) = (info.beginAddress, info.finalLogicalAddress);
+            long begin = info.beginAddress;
+            long end = info.finalLogicalAddress;
             long hot = Math.Min(info.headAddress, end - 1) / checkpoint.PageBytes * checkpoint.PageBytes;
             LogExtent extent = new(begin, end, Math.Max(begin, hot));
             return begin < 0 || end < begin || info.startLogicalAddress > end || begin % 8 != 0 || end % 8 != 0

@@ -93,7 +93,8 @@ internal sealed class RecordScrub(
             long now = Environment.TickCount64;
             if (Interlocked.Exchange(ref isHastened, false) && scrubbed == 0 && now >= nextHastened)
             {
-                (nextPage, nextHastened) = (now, now + LeastPauseMilliseconds);
+                nextPage = now;
+                nextHastened = now + LeastPauseMilliseconds;
             }
 
             Try(WriteHints);
@@ -167,7 +168,8 @@ internal sealed class RecordScrub(
         if (until < scan.EndOfPage(from))
         {
             // Verify the hints too. Writing them from the start finds and replaces the blocks that are damaged.
-            (scrubbed, nextPage) = (0, Environment.TickCount64 + options.ScrubMilliseconds);
+            scrubbed = 0;
+            nextPage = Environment.TickCount64 + options.ScrubMilliseconds;
             Volatile.Write(ref hinted, 0);
             WriteHints();
             Rounds++;

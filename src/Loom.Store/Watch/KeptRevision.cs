@@ -17,7 +17,8 @@ internal sealed class KeptRevision
     /// <param name="mostBytes">The max size to keep. Of a larger revision, only the size is kept.</param>
     public KeptRevision(ReadOnlySpan<Change> changes, long mostBytes)
     {
-        (Revision, Count) = (changes[0].At.Main, changes.Length);
+        Revision = changes[0].At.Main;
+        Count = changes.Length;
         long data = 0;
         foreach (ref readonly Change change in changes)
         {

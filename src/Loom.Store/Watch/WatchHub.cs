@@ -407,7 +407,8 @@ internal sealed class WatchHub
         }
 
         all.Remove(place);
-        (watcher.PlaceInAll, count) = (null, all.Count);
+        watcher.PlaceInAll = null;
+        count = all.Count;
         if (watcher.IsLive)
         {
             live.Remove(watcher);

@@ -20,7 +20,9 @@ internal sealed class AlarmQueue<T>
     public void Set(T alarm, long due)
     {
         Remove(alarm);
-        (alarm.Due, alarm.Order) = (due, ++order);
+        order++;
+        alarm.Due = due;
+        alarm.Order = order;
         alarms.Add(alarm);
     }
 

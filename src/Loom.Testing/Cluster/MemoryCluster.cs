@@ -122,9 +122,16 @@ internal sealed class MemoryCluster : IAsyncDisposable
     {
         LoomOptions defaults = new();
         LoomOptions copy = (options ?? defaults).Copy();
-        (copy.Name, copy.Datacenter, copy.DataDirectory) = (defaults.Name, null, defaults.DataDirectory);
-        (copy.InitialCluster, copy.JoinOnly, copy.ListenPeerUrls, copy.PeerTls) = ([], false, [], null);
-        (copy.PlacementGoal, copy.PreferredDatacenters, copy.ReadLeases) = (PlacementGoal.Majority, [], false);
+        copy.Name = defaults.Name;
+        copy.Datacenter = null;
+        copy.DataDirectory = defaults.DataDirectory;
+        copy.InitialCluster = [];
+        copy.JoinOnly = false;
+        copy.ListenPeerUrls = [];
+        copy.PeerTls = null;
+        copy.PlacementGoal = PlacementGoal.Majority;
+        copy.PreferredDatacenters = [];
+        copy.ReadLeases = false;
         copy.ReadLeasePrefixes = [];
         return copy.Errors() is { Count: > 0 } faults
             ? throw new ArgumentException("The options cannot be used. " + string.Join(" ", faults), nameof(options))

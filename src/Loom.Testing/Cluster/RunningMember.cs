@@ -22,7 +22,8 @@ internal sealed class RunningMember : IAsyncDisposable
         LoomOptions options
     )
     {
-        (this.member, this.clock) = (member, clock);
+        this.member = member;
+        this.clock = clock;
         Node = new MemoryNode(member, loop, writes, clock.Gate);
         replica = new StoreReplica(Node, member.Machine, options, time: new MaintenanceTime(clock));
         Store = StartProcess().Store;

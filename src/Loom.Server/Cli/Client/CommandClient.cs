@@ -29,7 +29,10 @@ internal sealed class CommandClient : IAsyncDisposable
         CancellationToken interrupted
     )
     {
-        (Endpoints, Tls, this.credentials, this.interrupted) = (endpoints, tls, credentials, interrupted);
+        Endpoints = endpoints;
+        Tls = tls;
+        this.credentials = credentials;
+        this.interrupted = interrupted;
         LoomClientOptions options = new()
         {
             Endpoints = [.. endpoints.Select(endpoint => Client.Endpoints.Address(endpoint, tls.IsAsked))],

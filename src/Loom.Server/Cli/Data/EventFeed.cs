@@ -118,14 +118,18 @@ internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyn
                 Note($"note: watching from revision {Next} at {endpoint}");
             }
 
-            (isOpen, wasOpen, failure, Next) = (true, true, null, step.Next);
+            isOpen = true;
+            wasOpen = true;
+            failure = null;
+            Next = step.Next;
             return ClientTranslation.Batch(news).Events;
         }
 
         if (isOpen)
         {
             Note($"note: the watch at {endpoint} has ended; looking for a member to continue it");
-            (isOpen, lostAt) = (false, MonotonicClock.Nanoseconds);
+            isOpen = false;
+            lostAt = MonotonicClock.Nanoseconds;
         }
         else
         {

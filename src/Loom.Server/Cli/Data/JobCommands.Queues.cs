@@ -91,21 +91,20 @@ internal static partial class JobCommands
         Option<string?> rate = command.Option<string?>("--rate", "how many begin in a period, such as 100/1m, or none");
         return Control(common, command, async (parsed, queue, token) =>
         {
-            (string? jobs, string? often) = (parsed.GetValue(most), parsed.GetValue(rate));
+            string? limitText = parsed.GetValue(most);
+            string? rateText = parsed.GetValue(rate);
 
             // Parse both limits before writing either, so that a usage error changes nothing.
-            (int? limit, JobRateLimit? mostOften) = (
-                LimitOf(jobs ?? (often is null ? "" : "none")),
-                RateOf(often ?? "none")
-            );
-            if (jobs is not null)
+            int? limit = LimitOf(limitText ?? (rateText is null ? "" : "none"));
+            JobRateLimit? rateLimit = RateOf(rateText ?? "none");
+            if (limitText is not null)
             {
                 await queue.SetConcurrencyLimitAsync(limit, token);
             }
 
-            if (often is not null)
+            if (rateText is not null)
             {
-                await queue.SetRateLimitAsync(mostOften, token);
+                await queue.SetRateLimitAsync(rateLimit, token);
             }
         });
     }

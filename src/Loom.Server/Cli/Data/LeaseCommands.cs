@@ -94,7 +94,8 @@ internal static class LeaseCommands
             throw NotFound(id);
         }
 
-        (long left, long granted) = (Seconds(lease.Remaining), Seconds(lease.TimeToLive));
+        long left = Seconds(lease.Remaining);
+        long granted = Seconds(lease.TimeToLive);
         session.Data.Facts(
             new LeaseOutput(id.ToString(), left, granted, lease.Keys.Select(key => KeyOutput.Of(key))),
             [

@@ -79,7 +79,8 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
     public async Task ProveAsync()
     {
         ImportProof.Require("hash of the newest changes", Revision, sum, await target.HashAboveAsync(proven));
-        (proven, sum) = (Revision, 0);
+        proven = Revision;
+        sum = 0;
     }
 
     public void Dispose() => watch.Dispose();

@@ -42,7 +42,14 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
         while (low < high)
         {
             long middle = Math.Max(1, low + ((high - low) / 2));
-            (low, high) = await TryRangeAsync(Probe(middle)) is null ? (middle + 1, high) : (low, middle);
+            if (await TryRangeAsync(Probe(middle)) is null)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return high;

@@ -39,7 +39,12 @@ internal sealed class FenceWatch(EtcdSource source, EtcdFence fence, CommandSess
             for (int silent = 0; silent < SilentRounds && reached == switched; )
             {
                 (bool isGone, long? revision) = await LookAsync(cluster);
-                (silent, reached) = (isGone ? silent + 1 : 0, revision ?? reached);
+                silent = isGone ? silent + 1 : 0;
+                if (revision is not null)
+                {
+                    reached = revision.Value;
+                }
+
                 await Task.Delay(Interval, session.CancellationToken);
             }
 

@@ -37,9 +37,12 @@ internal static class ImportCommand
         {
             ImportCalls client = new(session.Client, session);
             ImportTarget target = new(client);
-            (string? path, string? etcd) = (parsed.GetValue(file), parsed.GetValue(from));
-            (bool isSwitch, bool skips) = (parsed.GetValue(switches), parsed.GetValue(skipHash));
-            (bool waits, long? raise) = (!parsed.GetValue(noWait), parsed.GetValue(bump));
+            string? path = parsed.GetValue(file);
+            string? etcd = parsed.GetValue(from);
+            bool isSwitch = parsed.GetValue(switches);
+            bool skipsHash = parsed.GetValue(skipHash);
+            bool waits = !parsed.GetValue(noWait);
+            long? revisionBump = parsed.GetValue(bump);
             try
             {
                 return await LocalFiles.RunAsync(() =>
@@ -47,18 +50,13 @@ internal static class ImportCommand
                     {
                         (not null, null) when !isSwitch && waits => FromFileAsync(
                             path,
-                            !skips,
-                            raise ?? LoomBackup.DefaultRevisionBump,
+                            !skipsHash,
+                            revisionBump ?? LoomBackup.DefaultRevisionBump,
                             target,
                             session
                         ),
-                        (null, not null) when !skips && raise is null && (isSwitch || waits) => FromEtcdAsync(
-                            etcd,
-                            isSwitch,
-                            waits,
-                            target,
-                            session
-                        ),
+                        (null, not null) when !skipsHash && revisionBump is null && (isSwitch || waits) =>
+                            FromEtcdAsync(etcd, isSwitch, waits, target, session),
                         _ => throw CommandException.Usage(
                             "loom import needs one source, and only the options of that source",
                             "write loom import FILE [--skip-hash-check] [--bump-revision N], or loom import --from ETCD [--switch [--no-wait]]"

@@ -193,7 +193,8 @@ internal sealed class ImportTarget(ImportCalls client)
     {
         await underWay;
         underWay = ApplyAsync(new ImportRecords(Run, Compacted, records));
-        (records, bytes) = (new(records.Count), 0);
+        records = new(records.Count);
+        bytes = 0;
     }
 
     private async Task ApplyAsync(ImportStep step)

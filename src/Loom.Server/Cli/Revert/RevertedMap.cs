@@ -17,7 +17,11 @@ internal sealed class RevertedMap
     // indexes it.
     private readonly List<string> reusable = [];
 
-    private RevertedMap(MapKeys keys, StoreAt good) => (this.keys, this.good) = (keys, good);
+    private RevertedMap(MapKeys keys, StoreAt good)
+    {
+        this.keys = keys;
+        this.good = good;
+    }
 
     /// <summary>
     /// Whether the map had indexes at the revision that is restored, or has any now. If not, its keys are plain keys

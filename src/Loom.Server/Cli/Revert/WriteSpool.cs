@@ -46,13 +46,11 @@ internal sealed class WriteSpool : IDisposable
         byte[] Read() => reader.ReadBytes(reader.ReadInt32());
         for (long i = 0; i < Count; i++)
         {
-            (byte[] key, long seen, bool isPut, byte[] value) = (
-                Read(),
-                reader.ReadInt64(),
-                reader.ReadBoolean(),
-                Read()
-            );
-            yield return new RevertWrite(key, seen, isPut ? value : default(ReadOnlyMemory<byte>?))
+            byte[] key = Read();
+            long seenRevision = reader.ReadInt64();
+            bool isPut = reader.ReadBoolean();
+            byte[] value = Read();
+            yield return new RevertWrite(key, seenRevision, isPut ? value : default(ReadOnlyMemory<byte>?))
             {
                 IndexedValues = Read(),
                 Lease = new LeaseId(reader.ReadInt64()),

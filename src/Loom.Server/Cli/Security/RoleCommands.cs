@@ -87,7 +87,8 @@ internal sealed class RoleCommands(CommandLineOptions common)
         range.AddTo(command);
         return common.SetAction(command, (parsed, session) =>
         {
-            (string name, KeyRange keys) = (parsed.GetValue(role)!, range.Read(parsed));
+            string name = parsed.GetValue(role)!;
+            KeyRange keys = range.Read(parsed);
             return session.ChangeAuthAsync(new("revoke", null, name), (auth, stop) =>
                 auth.RevokePermissionAsync(name, keys, stop)
             );

@@ -33,7 +33,8 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
                 return;
             }
 
-            (shown, shownAt) = (step, now);
+            shown = step;
+            shownAt = now;
             string line = $"{step}{(share is { } known ? Bar(Math.Clamp(known, 0, 1)) : "")} {detail}";
 
             // Cut the line to the terminal's width, because a line that wraps cannot be redrawn.

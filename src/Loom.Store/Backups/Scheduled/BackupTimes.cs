@@ -14,7 +14,11 @@ internal sealed class BackupTimes
     private readonly CronExpression? cron;
     private readonly TimeSpan interval;
 
-    private BackupTimes(CronExpression? cron, TimeSpan interval) => (this.cron, this.interval) = (cron, interval);
+    private BackupTimes(CronExpression? cron, TimeSpan interval)
+    {
+        this.cron = cron;
+        this.interval = interval;
+    }
 
     /// <summary>
     /// Parses a schedule. Returns null unless the text is an interval from 1 s to 366 days, or a cron expression that

@@ -44,7 +44,8 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private ScheduledBackups(StoreReplica replica)
     {
         this.replica = replica;
-        (options, time) = (replica.Options, replica.Time);
+        options = replica.Options;
+        time = replica.Time;
         storage = BackupSettings.StorageOf(options);
         times = BackupTimes.Parse(options.BackupSchedule)!;
         log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
@@ -123,7 +124,8 @@ internal sealed class ScheduledBackups : IAsyncDisposable
                 await WaitUntilDueAsync(last, stop).ConfigureAwait(false);
                 Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
                 last = await TakeAsync(own, stop).ConfigureAwait(false);
-                (inRow, failure) = (0, null);
+                inRow = 0;
+                failure = null;
             }
             catch (Exception exception) when (!stop.IsCancellationRequested)
             {
