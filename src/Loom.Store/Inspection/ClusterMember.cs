@@ -13,6 +13,9 @@ internal sealed record ClusterMember
     /// <summary>The member's role in the configuration: voter, standby, learner, joining or suspended.</summary>
     public string Role { get; set; } = "";
 
+    /// <summary>Whether this voter is a standby to which the autopilot has lent a vote during a failure.</summary>
+    public bool IsStandIn { get; set; }
+
     public IReadOnlyList<string> PeerUrls { get; set; } = [];
 
     public IReadOnlyList<string> ClientUrls { get; set; } = [];

@@ -82,6 +82,7 @@ internal static class MemberReports
             Name = member.Name,
             Datacenter = member.Datacenter,
             Role = member.Role.ToString().ToLowerInvariant(),
+            IsStandIn = member.IsStandIn,
             PeerUrls = member.PeerUrls,
             ClientUrls = port?.UrlsOf(member, raft) ?? member.ClientUrls,
             Connected = self || peer is { Connected: true },

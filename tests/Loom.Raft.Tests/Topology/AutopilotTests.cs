@@ -126,6 +126,37 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    public void A_new_datacenter_keeps_the_vote_when_an_operator_removes_the_lost_one()
+    {
+        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual + " ~north"));
+        run.Away(5, 6, 7);
+        run.Pass(31);
+        run.Back(7);
+        run.Pass(90);
+        Assert.That(run.Voters, Is.EqualTo("1 2 3 4 7"));
+
+        run.Change(MemberStep.Remove(new MemberId(5)), MemberStep.Remove(new MemberId(6)));
+        run.Pass(400);
+        Assert.That(run.Voters, Is.EqualTo("1 3 7"));
+    }
+
+    [Test]
+    public void The_votes_of_two_removed_members_go_to_two_datacenters()
+    {
+        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual + " ~west ~north"));
+        run.Away(5, 6, 8);
+        run.Pass(31);
+        run.Back(8);
+        run.Away(3);
+        run.Pass(200);
+        Assert.That(run.Voters, Is.EqualTo("1 2 4 7 8"));
+
+        run.Change(MemberStep.Remove(new MemberId(3)), MemberStep.Remove(new MemberId(5)));
+        run.Pass(400);
+        Assert.That(run.Voters, Is.EqualTo("1 4 8"));
+    }
+
+    [Test]
     public void A_standby_of_the_same_datacenter_comes_first()
     {
         run.Away(5);

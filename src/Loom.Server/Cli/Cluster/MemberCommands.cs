@@ -117,13 +117,17 @@ internal static class MemberCommands
             {
                 ClusterMember leaving = members.Find(parsed.GetValue(old)!);
                 ClusterMember next = members.Find(parsed.GetValue(successor)!);
-                if (next.Role == "voter")
+
+                // If the old voter is dead, the autopilot may have been faster than the operator. The promotion then
+                // makes the lent vote permanent.
+                bool hasLentVote = next.IsStandIn && leaving.Role == "suspended";
+                if (next.Role == "voter" && !hasLentVote)
                 {
                     // Promoting a voter would change nothing, and all that remained would be a removal that the user
                     // did not ask for.
                     throw CommandException.Usage(
                         $"{next.Name} is a voter already, so it cannot take the place of {leaving.Name}",
-                        leaving.Role == "voter"
+                        leaving.Role is "voter" or "suspended"
                             ? $"name a learner or a standby, or take {leaving.Name} out without one: loom member remove {leaving.Name}"
                             : $"name the member that goes first: loom member replace {next.Name} {leaving.Name}"
                     );
