@@ -263,7 +263,7 @@ internal sealed class LoomStoreTests
             );
             if (outcome == WriteOutcome.NotApplied)
             {
-                Assert.That(thrown.Message, Does.Not.Contain("Read the key"));
+                Assert.That(thrown.Message, Does.Not.Contain("safe to apply twice"));
             }
         }
 

@@ -151,7 +151,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
         IsInDoubt && error.Outcome != WriteOutcome.Unknown
             ? new OutcomeUnknownException(
                 CodeInDoubt(error.Code),
-                $"Outcome of this write: unknown. The response to an attempt was lost. Read the keys before you write again. The last attempt ended so: {error.Text}",
+                $"Outcome of this write: unknown. The response to an attempt was lost. That attempt may still be applied, so repeat the write only if it is safe to apply twice. The last attempt ended so: {error.Text}",
                 error
             )
             : error;
@@ -160,7 +160,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
         IsInDoubt
             ? new OutcomeUnknownException(
                 LoomErrorCode.NewEpoch,
-                $"{history.Reason}. Outcome of this write: unknown. It is not sent again. Read the keys before you write again."
+                $"{history.Reason}. Outcome of this write: unknown. It is not sent again. Repeat it only if it is safe to apply twice."
             )
             : history.Refusal();
 

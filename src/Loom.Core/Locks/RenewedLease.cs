@@ -203,8 +203,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Retries the revocation with backoff. Waiting for the expiry is not enough, because a restore or a new leader
-    /// gives the lease all of its time again, and waiters would wait for that (rule H3).
+    /// Retries the revocation with backoff. Waiting for the expiry is not enough, because a lease does not age
+    /// without a leader, and a restore brings it back. Waiters would wait for the rest of its time (rule H3).
     /// </summary>
     private async Task RevokeLaterAsync()
     {

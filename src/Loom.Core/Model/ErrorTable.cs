@@ -60,7 +60,7 @@ internal static class ErrorTable
             LoomErrorCode.DeadlineExceeded,
             "deadline exceeded",
             "The time for the call was over before its outcome was known. A write may have been applied, or may still be.",
-            "Read the key before you write it again."
+            "Repeat the write only if it is safe to apply twice, or if a condition lets only one attempt succeed. A read cannot prove that it has failed."
         ),
         new(
             LoomErrorCode.Stopped,

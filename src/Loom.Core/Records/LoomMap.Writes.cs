@@ -113,7 +113,8 @@ public partial class LoomMap<TKey, TValue>
     /// exception ends the call with nothing applied.
     /// </param>
     /// <param name="cancellationToken">Stops the waiting, not a write that was sent.</param>
-    /// <exception cref="OutcomeUnknownException">The change is applied once or not at all. Read the record.</exception>
+    /// <exception cref="OutcomeUnknownException">No response came. The change is applied once or not at all, possibly
+    /// after your next read.</exception>
     /// <exception cref="LoomException">As for a put, and UnreadableRecord.</exception>
     public Task<TValue?> UpdateAsync(
         TKey key,

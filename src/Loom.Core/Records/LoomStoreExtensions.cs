@@ -123,8 +123,8 @@ public static partial class LoomStoreExtensions
     /// </param>
     /// <param name="cancellationToken">Stops the waiting, not a write that was sent.</param>
     /// <returns>The new value.</returns>
-    /// <exception cref="OutcomeUnknownException">No response came. The change is applied once or not at all, so read
-    /// the key.</exception>
+    /// <exception cref="OutcomeUnknownException">No response came. The change is applied once or not at all, possibly
+    /// after your next read.</exception>
     /// <exception cref="LoomException">
     /// Overloaded, if 10,000 callers wait for this key or this one has waited 30 s. Conflict, if other writers came
     /// first for 30 s. UnreadableRecord, if the stored value is not of this type. Nothing was applied in these cases.

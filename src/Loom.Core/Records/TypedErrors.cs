@@ -77,7 +77,7 @@ internal static class TypedErrors
 
     public static OperationCanceledException Cancelled(string key, CancellationToken token) =>
         new(
-            $"The transaction that changes {KeyText.Show(key)} was cancelled. It is applied once or not at all. Read the key.",
+            $"The transaction that changes {KeyText.Show(key)} was cancelled. It is applied once or not at all, possibly later. Repeat it only if it is safe to apply twice.",
             token
         );
 

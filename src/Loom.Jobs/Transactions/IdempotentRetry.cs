@@ -57,7 +57,7 @@ internal static class IdempotentRetry
     public static OutcomeUnknownException Unknown(Exception? cause) =>
         new(
             LoomErrorCode.DeadlineExceeded,
-            "A write of a job got no response, and a second try could not tell what became of it. Outcome of this write: unknown. Read the job to learn its state.",
+            "A write of a job got no response, and a second try could not tell what became of it. Outcome of this write: unknown. It may have been applied, or may still be. The job's state shows it once it is.",
             cause
         );
 }

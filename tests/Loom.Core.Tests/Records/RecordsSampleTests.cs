@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations.Schema;
 using System.Text.Json.Serialization;
 using Loom.Jobs;
+using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -178,6 +179,44 @@ internal sealed partial class RecordsSampleTests
             });
         // end
         Console.AssertPageShows(TransactionsPage, "transfer");
+    }
+
+    [Test]
+    public async Task A_transaction_with_an_id_is_safe_to_repeat()
+    {
+        await using LoomTestCluster cluster = new();
+
+        // This grants the lease of the markers, so that the cut below hits a commit.
+        await DepositAsync(cluster["south"], Guid.NewGuid(), 1);
+
+        Guid retried = Guid.NewGuid();
+        cluster.CutDuringNextWrite("south");
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => DepositAsync(cluster["south"], retried, 10));
+        Assert.That(await cluster["west"].GetAsync<int>("balance/ann"), Is.EqualTo(11));
+        cluster.Heal();
+        await DepositAsync(cluster["south"], retried, 10);
+
+        Guid overlapping = Guid.NewGuid();
+        string[] callers = ["east", "east", "west", "south"];
+        await Task.WhenAll(callers.Select(name => DepositAsync(cluster[name], overlapping, 100)));
+
+        Assert.That(await cluster["west"].GetAsync<int>("balance/ann"), Is.EqualTo(111));
+
+        // sample: idempotent
+        static Task DepositAsync(ILoomStore store, Guid requestId, int amount) =>
+            store.CommitAsync(async t =>
+            {
+                string marker = $"deposits/{requestId}";
+                if (await t.GetAsync<bool>(marker))
+                {
+                    return; // an earlier attempt was applied
+                }
+
+                int balance = await t.GetAsync<int>("balance/ann");
+                t.Put("balance/ann", balance + amount);
+                t.Put(marker, true, TimeSpan.FromDays(7));
+            });
+        // end
     }
 
     [Test]

@@ -91,7 +91,7 @@ internal static class CallFailure
             : new(
                 ExitCode.OutcomeUnknown,
                 $"{text.TrimEnd('.')}. Outcome of this write: {outcome}.",
-                "read the key back before you write again",
+                "repeat the write only if it is safe to apply twice; a read cannot prove that it has failed",
                 code
             );
     }

@@ -34,7 +34,7 @@ internal static class ExplainCommand
             ExitCode.OutcomeUnknown,
             "outcome unknown",
             "The write may have been applied, or may still be.",
-            "Read the key before you write again."
+            "Repeat the write only if it is safe to apply twice, or if a condition lets only one attempt succeed. A read cannot prove that it has failed."
         ),
         Exit(
             ExitCode.Warning,
@@ -57,7 +57,12 @@ internal static class ExplainCommand
         ),
         Exit(ExitCode.ProgramNotStarted, "not started", "The program after -- cannot be run.", "Make it executable."),
         Exit(ExitCode.ProgramNotFound, "no such program", "The program after -- does not exist.", "Write its path."),
-        Exit(ExitCode.Interrupted, "interrupted", "Ctrl-C ended the command.", "Check whether a write was applied."),
+        Exit(
+            ExitCode.Interrupted,
+            "interrupted",
+            "Ctrl-C ended the command.",
+            "A write may still be applied. Repeat it only if it is safe to apply twice."
+        ),
     ];
 
     /// <summary>Each exit code and what it means, for the man page.</summary>
