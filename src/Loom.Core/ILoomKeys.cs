@@ -39,6 +39,8 @@ public interface ILoomKeys
     Task<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes all keys of a range at one revision, for example <c>KeyRange.Prefix("cache/")</c>.</summary>
+    /// <exception cref="LoomException">RequestTooExpensive, above about 200,000 keys. Nothing was applied, and
+    /// <c>DeleteInStepsAsync</c> deletes any number.</exception>
     Task<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default);
 
     /// <summary>

@@ -43,7 +43,11 @@ public interface ILoomLeases
         CancellationToken cancellationToken
     );
 
-    /// <summary>Ends a lease now, and deletes all its keys at one revision.</summary>
+    /// <summary>Ends a lease now, and deletes all its keys.</summary>
+    /// <remarks>
+    /// They go at one revision, unless they exceed the budget of one write, which is about 190,000 short keys. Then
+    /// they go in steps, and the call returns after the last.
+    /// </remarks>
     /// <returns>The revision of the store afterwards. A lease without keys adds no revision.</returns>
     /// <exception cref="LoomException">LeaseNotFound, if the lease has ended already.</exception>
     Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default);

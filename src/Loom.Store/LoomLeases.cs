@@ -53,12 +53,15 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         }
     }
 
-    public async Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default) =>
-        new(
-            (await access.ProposeAsync(new LeaseRevokeCommand(id.Number), cancellationToken).ConfigureAwait(false))
-                .Outcome
-                .Revision
-        );
+    public async Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default)
+    {
+        ProposalResult response = await access
+            .ProposeAsync(new LeaseRevokeCommand(id.Number), cancellationToken)
+            .ConfigureAwait(false);
+        return await access
+            .Replica.FinishLeaseAsync(id.Number, response.Outcome.Revision, cancellationToken)
+            .ConfigureAwait(false);
+    }
 
     public Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
     {

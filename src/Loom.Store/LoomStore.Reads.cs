@@ -66,7 +66,9 @@ public sealed partial class LoomStore
     }
 
     /// <inheritdoc/>
-    public RangeResult Range(RangeQuery query)
+    public RangeResult Range(RangeQuery query) => Range(query, CancellationToken.None);
+
+    private RangeResult Range(RangeQuery query, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(query);
         Access.ThrowIfClosed();
@@ -79,12 +81,13 @@ public sealed partial class LoomStore
         return Read(
             query,
             static (access, auth, query) => access.RequireRead(auth, query.Range),
-            static (reads, query) =>
+            static (reads, query, token) =>
             {
-                LoomErrorCode refusal = reads.Range(query, out RangeResult? result);
+                LoomErrorCode refusal = reads.Range(query, out RangeResult? result, token);
                 return refusal == 0 ? result! : throw Refusals.ToException(refusal);
             },
-            static result => result.Revision
+            static result => result.Revision,
+            cancellationToken
         );
     }
 
@@ -106,7 +109,11 @@ public sealed partial class LoomStore
             .WaitAsync(consistency, ReadScope.Of(query, Replica.Machine.Revision), cancellationToken)
             .ConfigureAwait(false);
         return await ColdReads
-            .RunAsync((Store: this, Query: query), static range => range.Store.Range(range.Query), cancellationToken)
+            .RunAsync(
+                (Store: this, Query: query, Token: cancellationToken),
+                static range => range.Store.Range(range.Query, range.Token),
+                cancellationToken
+            )
             .ConfigureAwait(false);
     }
 
@@ -129,8 +136,9 @@ public sealed partial class LoomStore
     private TResult Read<TQuery, TResult>(
         TQuery query,
         Action<CallerAccess, AuthState, TQuery> require,
-        Func<LocalReads, TQuery, TResult> read,
-        Func<TResult, Revision> revision
+        Func<LocalReads, TQuery, CancellationToken, TResult> read,
+        Func<TResult, Revision> revision,
+        CancellationToken cancellationToken
     )
     {
         CallerAccess caller = Access;
@@ -138,7 +146,7 @@ public sealed partial class LoomStore
         {
             PublishedAuth before = caller.Auth;
             require(caller, before.State, query);
-            TResult result = read(caller.Replica.Reads, query);
+            TResult result = read(caller.Replica.Reads, query, cancellationToken);
 
             // Users or roles may have changed during the read, so check again by the newest ones.
             PublishedAuth newest = caller.Auth;

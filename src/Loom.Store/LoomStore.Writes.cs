@@ -76,7 +76,11 @@ public sealed partial class LoomStore
                 : default;
             await Access.WaitAsync(consistency, scope, cancellationToken).ConfigureAwait(false);
             TransactionResult read = await ColdReads
-                .RunAsync((Store: this, Reads: transaction), static all => all.Store.Read(all.Reads), cancellationToken)
+                .RunAsync(
+                    (Store: this, Reads: transaction, Token: cancellationToken),
+                    static all => all.Store.Read(all.Reads, all.Token),
+                    cancellationToken
+                )
                 .ConfigureAwait(false);
             transaction.History?.ThrowIfEnded();
             return read;
@@ -106,15 +110,16 @@ public sealed partial class LoomStore
         return new Revision(response.Outcome.Revision);
     }
 
-    private TransactionResult Read(Transaction transaction) =>
+    private TransactionResult Read(Transaction transaction, CancellationToken cancellationToken) =>
         Read(
             transaction,
             static (access, auth, transaction) => access.RequireRead(auth, transaction),
-            static (reads, transaction) =>
+            static (reads, transaction, token) =>
             {
-                LoomErrorCode refusal = reads.Transact(transaction, out TransactionResult? result);
+                LoomErrorCode refusal = reads.Transact(transaction, out TransactionResult? result, token);
                 return refusal == 0 ? result! : throw Refusals.ToException(refusal);
             },
-            static result => result.Revision
+            static result => result.Revision,
+            cancellationToken
         );
 }

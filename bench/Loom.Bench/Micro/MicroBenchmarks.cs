@@ -24,7 +24,6 @@ internal static class MicroBenchmarks
         typeof(LogAppendBenchmarks),
         typeof(CodecBenchmarks),
         typeof(ApplyBenchmarks),
-        typeof(RequestWorkBenchmarks),
         typeof(RangeBenchmarks),
         typeof(CallBodiesBenchmarks),
         typeof(TypedBenchmarks),

@@ -27,7 +27,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         {
             RangeQuery query = RequestTranslation.Range(range) with { SkipsCount = request.SkipsCount };
             RangeResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
-                caller.RangeAsync(query with { MaxBytes = bytes }, consistency, CancellationToken.None)
+                caller.RangeAsync(query with { MaxBytes = bytes }, consistency, ReadCancellation.Of(query, context))
             );
             ReadResponse response = new() { Revision = read.Revision.Number, Range = new Wire.RangeResponse() };
             ResponseTranslation.Fill(response.Range, read);
@@ -44,7 +44,14 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                 isWrite: false,
                 bytes =>
                     new(
-                        caller.TransactAsync(transaction with { MaxBytes = bytes }, consistency, CancellationToken.None)
+                        caller.TransactAsync(
+                            transaction with
+                            {
+                                MaxBytes = bytes,
+                            },
+                            consistency,
+                            context.CancellationToken
+                        )
                     )
             );
             return new ReadResponse { Revision = read.Revision.Number, Txn = ResponseTranslation.Txn(txn, read, null) };
@@ -70,7 +77,10 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             return await ApplyAsync(caller, request.Write ?? new StoreWrite(), context);
         }
 
-        ClientWrite attempt = new(request.Secret.Span, request.Session, request.Sequence, request.Floor);
+        ClientWrite attempt = new(request.Secret.Span, request.Session, request.Sequence, request.Floor)
+        {
+            IsLarge = request.IsLarge,
+        };
         try
         {
             return await ApplyAsync(caller.For(attempt), request.Write ?? new StoreWrite(), context);

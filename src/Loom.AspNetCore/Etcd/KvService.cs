@@ -12,7 +12,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <remarks>
 /// <para>A call first runs with a small limit for its response. If the store reports a larger one, the call waits for
 /// memory in the <see cref="ResponseBudget"/> and runs again.</para>
-/// <para>The store gets no cancellation token, because cancelling would stop only the waiting. The store bounds that
+/// <para>A write gets no cancellation token, because cancelling would stop only the waiting. The store bounds that
 /// itself (5 s and two election timeouts), and the client ends a call at its deadline.</para>
 /// </remarks>
 internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimits limits, ResponseBudget responses)
@@ -26,8 +26,12 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         long bytes;
         try
         {
-            result = await ReadAsync(context, request.Serializable, (store, query), static (read, consistency) =>
-                read.store.RangeAsync(read.query, consistency, CancellationToken.None)
+            result = await ReadAsync(
+                context,
+                request.Serializable,
+                (store, query, context),
+                static (read, consistency) =>
+                    read.store.RangeAsync(read.query, consistency, ReadCancellation.Of(read.query, read.context))
             );
             bytes = ResponseBound.BytesOf(result.KeyValues);
         }
@@ -99,10 +103,18 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         try
         {
             bool isSerializable = RequestTranslation.IsSerializable(request);
-            result = await ReadAsync(context, isSerializable, (store, transaction), static (read, consistency) =>
-                new ValueTask<TransactionResult>(
-                    read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
-                )
+            result = await ReadAsync(
+                context,
+                isSerializable,
+                (store, transaction, context),
+                static (read, consistency) =>
+                    new ValueTask<TransactionResult>(
+                        read.store.TransactAsync(
+                            read.transaction,
+                            consistency,
+                            ReadCancellation.Of(read.transaction, read.context)
+                        )
+                    )
             );
         }
         catch (ResponseTooLargeException large)
@@ -160,7 +172,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ServerCallContext context
     ) =>
         responses.ReadAsync(context, large, bytes =>
-            store.RangeAsync(query with { MaxBytes = bytes }, ReadConsistency.Local, CancellationToken.None)
+            store.RangeAsync(query with { MaxBytes = bytes }, ReadConsistency.Local, context.CancellationToken)
         );
 
     /// <summary>
@@ -182,7 +194,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
                         MaxBytes = bytes,
                     },
                     ReadConsistency.Local,
-                    CancellationToken.None
+                    ReadCancellation.Of(transaction, context)
                 )
             );
         return transaction.IsReadOnly

@@ -51,6 +51,12 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     private const int Copies = 2;
 
     /// <summary>
+    /// The memory that all copies of one response may take. It may exceed the budget, so that a full export works, but
+    /// not what the process has beside a full key index.
+    /// </summary>
+    private static readonly long LargestBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4;
+
+    /// <summary>
     /// The bytes of sent responses, half of the budget, after which a garbage collection is requested. By itself the
     /// collector lets as much garbage pile up as was alive at its last run, which may have included the largest
     /// response. Serving that many bytes takes seconds of a core, and collecting them a tenth of that.
@@ -148,8 +154,11 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     {
         HttpContext call = context.GetHttpContext();
         int copies = CopiesOf(call);
+        long largest = LargestBytes / copies;
         while (true)
         {
+            // The size is not known for old revisions, so only the read itself can show that a response is too large.
+            needed = Math.Min(needed, largest);
             ResponseMemory.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);
             try
             {
@@ -166,6 +175,13 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
                 }
 
                 return result;
+            }
+            catch (ResponseTooLargeException) when (needed == largest)
+            {
+                throw new LoomException(
+                    LoomErrorCode.RequestTooExpensive,
+                    $"The response has more than {largest >> 20} MiB, which the memory of this server cannot hold. Nothing was applied. Read in pages, with a limit."
+                );
             }
             catch (ResponseTooLargeException larger)
             {

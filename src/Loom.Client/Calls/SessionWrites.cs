@@ -25,7 +25,8 @@ internal sealed class SessionWrites(CallRunner runner)
 
     /// <summary>
     /// The max number of sequence numbers that one write uses, by which the cluster recognizes its retries. It needs a
-    /// new one if the client's session at the cluster has ended, or if the users have changed while it was under way.
+    /// new one if the client's session at the cluster has ended, if the users have changed while it was under way, or
+    /// if it needs the full budget of work.
     /// </summary>
     private const int MaxNumbers = 8;
 
@@ -69,6 +70,7 @@ internal sealed class SessionWrites(CallRunner runner)
     /// </summary>
     private async ValueTask<WriteResponse> SettleAsync(ClientCall call, StoreWrite write, Credentials caller)
     {
+        int largeTries = 0;
         for (int numbers = 1; ; numbers++)
         {
             Session session = SessionOf(call) ?? await OpenAsync(call, caller).ConfigureAwait(false);
@@ -80,6 +82,7 @@ internal sealed class SessionWrites(CallRunner runner)
                 Sequence = sequence,
                 Floor = floor,
                 Write = write,
+                IsLarge = largeTries > 0,
             };
             WriteResponse response;
             try
@@ -118,8 +121,15 @@ internal sealed class SessionWrites(CallRunner runner)
                 return response;
             }
 
-            // These two codes mean that the users have changed between the server's check and apply, so try again.
+            // The first try has a small budget of work (rule S12).
             LoomErrorCode code = (LoomErrorCode)refusal.Code;
+            if (largeTries < Refusals.MaxLargeTries(code) && numbers < MaxNumbers)
+            {
+                largeTries++;
+                continue;
+            }
+
+            // These two codes mean that the users have changed between the server's check and apply, so try again.
             if (
                 code is not (LoomErrorCode.AuthRevisionOld or LoomErrorCode.AuthenticationRequired)
                 || numbers == MaxNumbers

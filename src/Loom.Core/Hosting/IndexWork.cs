@@ -114,5 +114,6 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
                 or LoomErrorCode.OutdatedMap
                 or LoomErrorCode.IndexNotBuilt
                 or LoomErrorCode.RequestTooLarge
+                or LoomErrorCode.RequestTooExpensive
                 or LoomErrorCode.Corruption;
 }

@@ -167,8 +167,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.RequestTooExpensive,
             "too much work",
-            "All writes wait while a transaction, or a delete that returns its previous pairs, is applied. So it may look at 1,000,000 keys and read 64 MiB of values. The keys of its largest delete do not count.",
-            "Use smaller ranges, or read first and compare revisions in the transaction."
+            "All writes wait while one is applied, so its work has a budget. By default that is enough to change about 200,000 short keys, index entries included, to check 2,000,000, or to read 64 MiB of values. A read may go through the store about three times, and its response must fit into the server's memory.",
+            "Use smaller ranges or fewer writes. To delete any number of keys or records, though not atomically, call DeleteInStepsAsync or run loom del."
         ),
         new(
             LoomErrorCode.ResponseTooLarge,

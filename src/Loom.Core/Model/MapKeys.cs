@@ -32,6 +32,7 @@ internal enum MapPart
 /// NAME/.indexes/INDEX/enforced     a unique index that no writer of the application may lack
 /// NAME/.indexes/INDEX/problem      why the last build failed, as text
 /// NAME/.indexes/INDEX/duplicates   the records that share a value of a unique index, as text
+/// NAME/.indexes/INDEX/dropping     the index is dropped, and has entries left; each delete of this key deletes more
 /// NAME/.processes/LEASE            a running process that has declared the map; the value lists its indexes
 /// NAME/i/INDEX/VALUE 00 ID         an entry; its value is ID
 /// NAME/i/.pending/INDEX/ID         the record was written without this index, so its entries there may be outdated
@@ -44,6 +45,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 {
     public const string Built = "built";
     public const string Enforced = "enforced";
+    public const string Dropping = "dropping";
     public const string Problem = "problem";
     public const string Duplicates = "duplicates";
 
@@ -169,8 +171,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     /// <summary>Returns one of the keys that say what state an index is in.</summary>
     /// <param name="index">The id of the index.</param>
-    /// <param name="state"><see cref="Built"/>, <see cref="Enforced"/>, <see cref="Problem"/> or
-    /// <see cref="Duplicates"/>.</param>
+    /// <param name="state"><see cref="Built"/>, <see cref="Enforced"/>, <see cref="Problem"/>,
+    /// <see cref="Dropping"/> or <see cref="Duplicates"/>.</param>
     public byte[] State(string index, string state) => Join(StateMark, Utf8($"{index}/{state}"));
 
     /// <summary>

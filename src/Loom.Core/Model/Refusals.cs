@@ -19,6 +19,22 @@ internal static class Refusals
     /// </summary>
     public static LoomException ToException(LoomErrorCode code, string first) => new(code, Message(code, first + " "));
 
+    /// <summary>
+    /// Returns how often a write that apply has refused with this code may be sent with the full budget (rule S12).
+    /// Lack of space gets a second try, because only the first may show how much history must give way.
+    /// </summary>
+    public static int MaxLargeTries(LoomErrorCode code) =>
+        code switch
+        {
+            LoomErrorCode.RequestTooExpensive => 1,
+            LoomErrorCode.NoSpace => 2,
+            _ => 0,
+        };
+
+    /// <summary>Returns whether a write was refused for its size or its work, so that a part of it may pass.</summary>
+    public static bool AsksForLess(LoomErrorCode code) =>
+        code is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations or LoomErrorCode.RequestTooExpensive;
+
     public static LoomException Closed() =>
         new(
             LoomErrorCode.Stopped,

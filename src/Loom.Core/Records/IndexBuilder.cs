@@ -202,6 +202,17 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
                 continue;
             }
 
+            await WriteAsync(conditions, writes, ct).ConfigureAwait(false);
+            writes = [];
+            bytes = 0;
+        }
+    }
+
+    /// <summary>Sends the writes that index some records, in halves if their entries are too much for one.</summary>
+    private async Task WriteAsync(Compare[] conditions, List<Operation> writes, CancellationToken ct)
+    {
+        try
+        {
             TransactionResult result = await store
                 .TransactAsync(new(conditions, writes, []), null, ct)
                 .ConfigureAwait(false);
@@ -209,9 +220,11 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
             {
                 throw IndexErrors.Dropped(map, index);
             }
-
-            writes = [];
-            bytes = 0;
+        }
+        catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code) && writes.Count > 1)
+        {
+            await WriteAsync(conditions, writes[..(writes.Count / 2)], ct).ConfigureAwait(false);
+            await WriteAsync(conditions, writes[(writes.Count / 2)..], ct).ConfigureAwait(false);
         }
     }
 }

@@ -75,7 +75,7 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
     public Task<bool> DefineAsync(IndexLayout index, CancellationToken ct) =>
         ChangeAsync((t, seen) => DefineAsync(t, seen, index), ct);
 
-    /// <summary>Drops the stored indexes that match. The store deletes their entries in the same revision.</summary>
+    /// <summary>Drops the stored indexes that match. The store deletes their entries, if need be in steps.</summary>
     public Task<bool> DropAsync(Func<StoredIndex, bool> matches, CancellationToken ct) =>
         ChangeAsync(
             (t, seen) =>
@@ -147,7 +147,15 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
         bool writes = false;
         await store.ReadBarrierAsync(ct).ConfigureAwait(false);
         CommitLoop loop = Writer.Of(store).Loop with { Timeout = map.Timeout, IsFresh = true };
+
+        // A process may have died while it dropped an index, which cannot be defined again until that is finished.
+        await SteppedDelete.FinishDropsAsync(store, Keys, ct).ConfigureAwait(false);
         await loop.RunAsync(RunOnceAsync, ct).ConfigureAwait(false);
+        if (writes)
+        {
+            await SteppedDelete.FinishDropsAsync(store, Keys, ct).ConfigureAwait(false);
+        }
+
         return writes;
 
         async ValueTask RunOnceAsync(LoomTransaction t)

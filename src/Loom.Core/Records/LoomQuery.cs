@@ -162,12 +162,12 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     /// call it on <c>t.Query(…)</c>.
     /// </summary>
     /// <remarks>
-    /// A range of keys may have a million records. With an index or a filter, each key is part of the request, and 1.5
-    /// MiB hold about 25,000 of them.
+    /// One transaction deletes about 150,000 records of a map without indexes, and 15,000 of a map with two. For more,
+    /// use <see cref="DeleteInStepsAsync"/>.
     /// </remarks>
     /// <returns>How many records were deleted.</returns>
-    /// <exception cref="LoomException">RequestTooLarge or TooManyOperations. Nothing was applied, so delete smaller
-    /// ranges.</exception>
+    /// <exception cref="LoomException">RequestTooExpensive, RequestTooLarge or TooManyOperations, if the query has too
+    /// many records. Nothing was applied.</exception>
     /// <example>
     /// <code>
     /// LoomMap&lt;(long Article, int Number), string&gt; comments = store.Map&lt;(long, int), string&gt;("comments");
@@ -176,6 +176,29 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     /// </example>
     public Task<long> DeleteAsync(CancellationToken cancellationToken = default) =>
         QueryDelete.RunAsync(selection, cancellationToken);
+
+    /// <summary>
+    /// Deletes any number of records with their index entries, in transactions of up to 1,000. It is not atomic, and
+    /// works also in a store that is full.
+    /// </summary>
+    /// <remarks>
+    /// Each step is durable, and deletes only records that match the query at that moment. Readers see the records go
+    /// step by step, and one that is written meanwhile may stay. It cannot be called inside a transaction.
+    /// </remarks>
+    /// <param name="progress">Gets the number that is deleted so far, after each step.</param>
+    /// <param name="cancellationToken">Stops the delete. What is deleted by then stays deleted.</param>
+    /// <exception cref="OutcomeUnknownException">The delete has stopped halfway. Call it again for the rest.</exception>
+    /// <returns>How many records were deleted.</returns>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+    /// long deleted = await names.All().DeleteInStepsAsync(new Progress&lt;long&gt;(Console.WriteLine));
+    /// </code>
+    /// </example>
+    public Task<long> DeleteInStepsAsync(
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default
+    ) => QueryDelete.RunInStepsAsync(selection, progress, cancellationToken);
 
     /// <summary>
     /// Returns the sum of what <paramref name="select"/> returns for all records, or zero if there are none. It reads

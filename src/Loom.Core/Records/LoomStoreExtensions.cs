@@ -189,6 +189,40 @@ public static partial class LoomStoreExtensions
     ) => store.DeleteAsync(KeyText.Bytes(key), cancellationToken);
 
     /// <summary>
+    /// Deletes a range with any number of keys, in writes of up to 1,000. It is not atomic, and works also in a store
+    /// that is full.
+    /// </summary>
+    /// <remarks>
+    /// Each step is durable. Readers see the keys go in their order, and one that is written meanwhile may stay. The
+    /// caller also needs the right to read the range. It cannot be called inside a transaction.
+    /// </remarks>
+    /// <param name="store">The store, or a fence on it.</param>
+    /// <param name="range">The keys to delete.</param>
+    /// <param name="progress">Gets the number that is deleted so far, after each step.</param>
+    /// <param name="cancellationToken">Stops the delete. What is deleted by then stays deleted.</param>
+    /// <exception cref="OutcomeUnknownException">The delete has stopped halfway. Call it again for the rest.</exception>
+    /// <returns>How many keys were deleted, without the index entries that went with them.</returns>
+    /// <example>
+    /// <code>
+    /// long deleted = await store.DeleteInStepsAsync(KeyRange.Prefix("session/"));
+    /// </code>
+    /// </example>
+    public static Task<long> DeleteInStepsAsync(
+        this ILoomKeys store,
+        KeyRange range,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        Writer.Of(store).ThrowIfInTransaction();
+        return new SteppedDelete(progress is null ? null : progress.Report).DeleteKeysAsync(
+            store,
+            range,
+            cancellationToken
+        );
+    }
+
+    /// <summary>
     /// Returns the next id of a sequence. No other call with this key gets the same id, in any process.
     /// </summary>
     /// <remarks>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
@@ -88,8 +89,7 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
                 .ConfigureAwait(false);
             stored += batch.Count;
         }
-        catch (LoomException refusal)
-            when (refusal.Code is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && batch.Count > 1)
+        catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code) && batch.Count > 1)
         {
             // The indexed values are large, or the cluster's limit is small.
             int half = batch.Count / 2;

@@ -1,6 +1,8 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Records;
 
-/// <summary>Deletes the records of a query in one transaction.</summary>
+/// <summary>Deletes the records of a query in one transaction, or in many.</summary>
 internal static class QueryDelete
 {
     private const int FirstStep = 256;
@@ -9,13 +11,7 @@ internal static class QueryDelete
     /// <returns>How many records it has deleted.</returns>
     public static async Task<long> RunAsync<TKey, TValue>(Selection<TKey, TValue> selection, CancellationToken ct)
     {
-        if (selection.At.Number > 0)
-        {
-            throw new InvalidOperationException(
-                "A query of an older revision cannot delete. Nothing was applied. Leave AtRevision out."
-            );
-        }
-
+        RequirePresent(selection);
         if (selection.Reader.Owner is { } running)
         {
             running.RequireFence(selection.Writer.Fence);
@@ -24,11 +20,61 @@ internal static class QueryDelete
 
         long deleted = 0;
         CommitLoop loop = selection.Writer.Loop with { Timeout = selection.Map.Indexes.Timeout };
-        await loop.RunAsync(DeleteAsync, ct).ConfigureAwait(false);
+        try
+        {
+            await loop.RunAsync(DeleteAsync, ct).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code))
+        {
+            throw TypedErrors.TooManyToDelete(selection.Map.Name, refusal.Code);
+        }
+
         return deleted;
 
         async ValueTask DeleteAsync(LoomTransaction t) =>
             deleted = await AddAsync(t, selection, ct).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes any number of records, with one transaction for each part of the query's range.</summary>
+    /// <returns>How many records it has deleted.</returns>
+    public static async Task<long> RunInStepsAsync<TKey, TValue>(
+        Selection<TKey, TValue> selection,
+        IProgress<long>? progress,
+        CancellationToken ct
+    )
+    {
+        RequirePresent(selection);
+        selection.Writer.ThrowIfInTransaction();
+        SteppedDelete steps = new(progress is null ? null : progress.Report);
+        return await steps.RunAsync(selection.Range, StepAsync).ConfigureAwait(false);
+
+        async Task<KeyRange?> StepAsync(KeyRange range, int limit)
+        {
+            // This read only divides the range. The transaction decides which records of the part match the query.
+            RangeQuery query = new(range) { KeysOnly = true, Limit = limit };
+            RangeResult[] read = await Scan.StepAsync(
+                    new(selection.Writer.Store),
+                    query,
+                    [],
+                    ReadConsistency.Linearizable,
+                    ct
+                )
+                .ConfigureAwait(false);
+            KeyRange? rest = Scan.After(query, read[0])?.Range;
+            KeyRange part = range with { End = rest?.Start ?? range.End };
+            steps.Add(await RunAsync(selection with { Range = part }, ct).ConfigureAwait(false));
+            return rest;
+        }
+    }
+
+    private static void RequirePresent<TKey, TValue>(Selection<TKey, TValue> selection)
+    {
+        if (selection.At.Number > 0)
+        {
+            throw new InvalidOperationException(
+                "A query of an older revision cannot delete. Nothing was applied. Leave AtRevision out."
+            );
+        }
     }
 
     /// <summary>
@@ -73,9 +119,9 @@ internal static class QueryDelete
                 deletes.Add(map.WriteOf(id, null, null));
             }
 
-            if (deletes.Count > Model.OperationLimits.MaxOperations)
+            if (deletes.Count > OperationLimits.MaxOperations)
             {
-                throw TypedErrors.TooManyToDelete(map.Name);
+                throw TypedErrors.TooManyToDelete(map.Name, LoomErrorCode.TooManyOperations);
             }
         }
 

@@ -14,10 +14,10 @@ internal static class TypedErrors
             $"The record {KeyText.Show(key)} exists already. Nothing was applied. Insert under another key, or replace the record with a put."
         );
 
-    public static LoomException TooManyToDelete(string map) =>
+    public static LoomException TooManyToDelete(string map, LoomErrorCode code) =>
         new(
-            LoomErrorCode.TooManyOperations,
-            $"The query has too many records of the map '{map}' for one transaction. Nothing was applied. Delete smaller ranges, one after the other."
+            code,
+            $"The query has too many records of the map '{map}' for one transaction. Nothing was applied. Call DeleteInStepsAsync outside of a transaction. It deletes any number of records, but not atomically."
         );
 
     public static LoomException NewerRecord(string key, int version, int own) =>

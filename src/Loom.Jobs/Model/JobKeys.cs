@@ -204,6 +204,21 @@ internal sealed class JobKeys
     /// <summary>Returns the key prefix of the data of all descendants of a job.</summary>
     public Family ChildrenOf(JobRecord job) => new(DataOf(job).Text(Children));
 
+    /// <summary>
+    /// Returns the data of the descendants within a range that <see cref="DataOf"/> or <see cref="ChildrenOf"/> has
+    /// given. For another range it returns null, or a part of it without keys.
+    /// </summary>
+    public static KeyRange? DescendantsIn(KeyRange folder)
+    {
+        if (folder != KeyRange.Prefix(folder.Start))
+        {
+            return null;
+        }
+
+        string prefix = KeyText.Of(folder.Start);
+        return prefix.EndsWith($"/{Children}", StringComparison.Ordinal) ? folder : KeyRange.Prefix(prefix + Children);
+    }
+
     /// <summary>Returns the key prefix of a job's unread signals.</summary>
     public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
 

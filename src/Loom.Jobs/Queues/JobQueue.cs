@@ -263,7 +263,7 @@ public sealed partial class JobQueue
     private static TransactionRunner RunnerOf(ILoomStore store)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return (transaction, token) => new(store.TransactAsync(transaction, null, token));
+        return JobReads.RunnerOf(store, null);
     }
 
     /// <summary>

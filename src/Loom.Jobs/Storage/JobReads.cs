@@ -15,7 +15,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     private const int PageBytes = 16 << 20;
 
     public static TransactionRunner RunnerOf(ILoomStore store, ReadConsistency? consistency) =>
-        (transaction, token) => new(store.TransactAsync(transaction, consistency, token));
+        (transaction, token) => JobTrees.TransactAsync(store, transaction, consistency, token);
 
     /// <summary>
     /// Returns the key and value that the read of a single key has found, or null if the key does not exist.

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
 
 namespace Loom.Jobs;
 
@@ -43,11 +44,7 @@ internal sealed class SharedEntries(TransactionRunner run)
     /// Returns whether the store has refused a request for its size or its cost, so that a smaller one may succeed.
     /// </summary>
     public static bool IsTooLarge(LoomException refusal) =>
-        refusal.Code
-            is LoomErrorCode.RequestTooLarge
-                or LoomErrorCode.TooManyOperations
-                or LoomErrorCode.RequestTooExpensive
-                or LoomErrorCode.ResponseTooLarge;
+        Refusals.AsksForLess(refusal.Code) || refusal.Code == LoomErrorCode.ResponseTooLarge;
 
     /// <summary>
     /// Nests many transactions into one. They form a tree, because the store limits the operations along one path of a

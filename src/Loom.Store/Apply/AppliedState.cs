@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Snapshots;
@@ -91,6 +92,17 @@ internal sealed class AppliedState
         Math.Min(Revision, content.RevisionThatDrops(bytes, versions, Generation.Records.RecordOverheadBytes));
 
     /// <summary>
+    /// Starts to count the work of the next command. Call it once for a group, whose transactions share its budget.
+    /// </summary>
+    public void StartMeters(Command? command)
+    {
+        // A step of an import names each record that it writes, so its size bounds it.
+        long budget = command is null or ImportStep ? WorkBudget.MaxBytes : command.Budget.Bytes;
+        staged.Batch.Meter.Start(budget);
+        staged.Responses.Meter.Start(ReadsBeforeApply.LimitAtApply(budget));
+    }
+
+    /// <summary>
     /// Decides one committed entry and installs its changes. Readers see them after <see cref="Publish"/>.
     /// </summary>
     /// <param name="entry">The committed entry.</param>
@@ -146,21 +158,34 @@ internal sealed class AppliedState
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
         }
 
+        WorkMeter meter = staged.Batch.Meter;
+        long usedBefore = meter.Used;
+        LoomException noResponse;
         try
         {
             return StoreMachine.Decide(command, staged, entry.WantsResult);
         }
         catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption && entry.WantsResult)
         {
-            // Perhaps only the response needs the damaged record, so decide again without a response. If the outcome
-            // needs the record too, this throws again and the member stops.
-            Begin(entry);
-            return StoreMachine.Decide(command, staged, wantsResult: false) with { Result = damage };
+            noResponse = NodeErrors.ResponseDamaged(damage);
         }
+        catch (WorkExceededException)
+        {
+            noResponse = NodeErrors.ResponseTooExpensive();
+        }
+
+        // Decide again without a response, as the other replicas do. If the outcome needs a damaged record too, this
+        // throws again and the member stops.
+        Begin(entry);
+        meter.Start(meter.Budget, usedBefore);
+        return StoreMachine.Decide(command, staged, wantsResult: false) with { Result = noResponse };
     }
 
-    private void Begin(in CommittedEntry entry) =>
+    private void Begin(in CommittedEntry entry)
+    {
         staged.Begin(Revision, compactRevision, alarms, auth.State, entry.ClusterTime, entry.Term, entry.Index);
+        staged.StateBytes = WorkBudget.StateBytes(content.Sums.Records, content.Sums.Bytes);
+    }
 
     private void Install()
     {

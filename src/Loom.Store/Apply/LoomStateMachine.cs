@@ -120,6 +120,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public long Revision => Current.Revision;
 
+    /// <summary>The work of the last command, as its meter has counted it. Read it between two batches.</summary>
+    public long LastWork => applied.Batch.Meter.Used;
+
     public TurnQueue Turns { get; } = new();
 
     /// <summary>The login tokens that this member knows.</summary>
@@ -234,6 +237,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Span<Command?> commands = ahead.Decode(entries, Index);
         for (int i = 0; i < entries.Length; i++)
         {
+            applied.StartMeters(commands[i]);
+
             // A malformed group takes the ordinary path, where it is refused like any other invalid transaction.
             results[i] =
                 commands[i] is TransactionCommand { Transaction.IsGroup: true } group
@@ -316,7 +321,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             foreach (ReadOnlyMemory<byte> payload in payloads)
             {
-                DecidingRecords.Read(payload, Current.View);
+                ReadsBeforeApply.Verify(payload, Current.View);
             }
         }
         catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption)

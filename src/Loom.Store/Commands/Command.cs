@@ -52,6 +52,15 @@ internal abstract record Command(CommandKind Kind)
     /// It is set only on a command that was read from the log (rule T7).
     /// </summary>
     public long Date { get; set; }
+
+    /// <summary>
+    /// How often the command has been given the full <see cref="WorkBudget"/>, or 0 in its first try. Only the
+    /// proposer knows it.
+    /// </summary>
+    public int LargeTries { get; init; }
+
+    /// <summary>What the command may cost when it is applied. It is set when the command is read from the log.</summary>
+    public WorkBudget Budget { get; set; } = WorkBudget.Default;
 }
 
 internal sealed record PutCommand(PutOperation Put) : Command(CommandKind.Put);

@@ -29,8 +29,8 @@ internal static class CommandReader
         try
         {
             MessagePackReader reader = new(payload);
-            bool hasDate = reader.CreatePeekReader().ReadArrayHeader() == 4;
-            Expect(ref reader, hasDate ? 4 : 3, "command");
+            bool hasTrailer = reader.CreatePeekReader().ReadArrayHeader() == 6;
+            Expect(ref reader, hasTrailer ? 6 : 3, "command");
             int format = reader.ReadInt32();
             Command command = (format & ~CommandWriter.ReadsValuesFlag) switch
             {
@@ -41,7 +41,12 @@ internal static class CommandReader
                     isUnknownVersion: true
                 ),
             };
-            command.Date = hasDate ? ReadDate(ref reader) : 0;
+            if (hasTrailer)
+            {
+                command.Date = ReadDate(ref reader);
+                command.Budget = new WorkBudget(reader.ReadUInt32(), reader.ReadInt64());
+            }
+
             return reader.End ? command : throw new CommandFormatException("Bytes follow the command.");
         }
         catch (Exception exception) when (exception is not (CommandFormatException or OutOfMemoryException))
@@ -51,7 +56,7 @@ internal static class CommandReader
     }
 
     private static long ReadDate(ref MessagePackReader reader) =>
-        reader.ReadInt64() is > 0 and var date && date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+        reader.ReadInt64() is >= 0 and var date && date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             ? date
             : throw new CommandFormatException("The date of the command is out of range.");
 

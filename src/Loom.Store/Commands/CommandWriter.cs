@@ -13,7 +13,8 @@ namespace Loom.Store.Commands;
 /// payload     = [ format:1, kind, body ]                            from the cluster or the embedding process
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   from a caller
 ///               16 is added to the format if the command reads values.
-///               An optional fourth field has the date, always as uint64.
+///               Three more fields may follow: the date or 0 (uint64), the budget of work (uint32), and the max size
+///               of the state (uint64).
 /// put         = [ flags, key, value, lease ]
 ///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
 ///               An optional fifth field has the indexed values.
@@ -47,8 +48,8 @@ internal static class CommandWriter
     /// </summary>
     public const int ReadsValuesFlag = 16;
 
-    /// <summary>The number of bytes by which an encoded command grows if it carries the date of its proposal.</summary>
-    public const int DateBytes = 9;
+    /// <summary>The bytes that the date and the budget add to an encoded command.</summary>
+    public const int TrailerBytes = 9 + 5 + 9;
 
     /// <summary>The max size of the buffer that a thread keeps for its next command.</summary>
     private const int MaxKeptBytes = 64 << 10;
@@ -56,14 +57,18 @@ internal static class CommandWriter
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? kept;
 
-    public static byte[] Encode(Command command) => Write(command, command.Date).ToArray();
+    public static byte[] Encode(Command command) =>
+        Write(command, command.Date, command.Date > 0 || command.Budget != WorkBudget.Default ? command.Budget : null)
+            .ToArray();
 
     /// <summary>
     /// Encodes a command into this thread's buffer. The bytes are valid until the thread encodes another command.
     /// </summary>
     /// <param name="command">The command.</param>
     /// <param name="date">The <see cref="Command.Date"/> to write, or 0 for none.</param>
-    public static ReadOnlySpan<byte> Write(Command command, long date = 0)
+    /// <param name="budget">The full budget, or null to write neither a budget nor the date.</param>
+    /// <param name="isFirstTry">True to write only the part of the budget that the command's size earns it.</param>
+    public static ReadOnlySpan<byte> Write(Command command, long date, WorkBudget? budget, bool isFirstTry = false)
     {
         // Take the buffer away while it is in use, because a list of operations is the caller's code and may itself
         // write.
@@ -72,7 +77,7 @@ internal static class CommandWriter
         buffer.ResetWrittenCount();
         _ = buffer.GetSpan(EstimateBytes(command));
         MessagePackWriter writer = new(buffer);
-        writer.WriteArrayHeader(date > 0 ? 4 : 3);
+        writer.WriteArrayHeader(budget is null ? 3 : 6);
         writer.Write(
             (command.Caller is null ? Format : FormatWithCaller) | (ReadsValues(command) ? ReadsValuesFlag : 0)
         );
@@ -85,9 +90,13 @@ internal static class CommandWriter
         }
 
         WriteBody(ref writer, command);
-        if (date > 0)
+        if (budget is { } full)
         {
+            writer.Flush();
+            WorkBudget own = isFirstTry ? full.ForFirstTry(buffer.WrittenCount) : full;
             writer.WriteUInt64((ulong)date);
+            writer.WriteUInt32((uint)own.Bytes);
+            writer.WriteUInt64((ulong)own.MaxStateBytes);
         }
 
         writer.Flush();
@@ -215,7 +224,7 @@ internal static class CommandWriter
     {
         if (command is PutCommand put)
         {
-            return put.Put.Key.Length + put.Put.Value.Length + 40 + DateBytes;
+            return put.Put.Key.Length + put.Put.Value.Length + 40 + TrailerBytes;
         }
 
         return command is ImportRecords step ? ImportStepCodec.EstimateBytes(step) : 256;

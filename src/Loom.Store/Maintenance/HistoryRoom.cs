@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 
@@ -49,6 +50,21 @@ internal sealed class HistoryRoom(
     /// </summary>
     private const double LargestShareOfMemory = 0.4;
 
+    /// <summary>
+    /// The share of the process's memory that the keys may take, as the index measures them. The other shares go by the
+    /// average size of a version, which misses a few thousand very long keys in a store that has had many short ones.
+    /// </summary>
+    private const double KeyShareOfMemory = 0.45;
+
+    /// <summary>The share of the process's memory that the budget of one write may be at most.</summary>
+    private const double WriteShareOfMemory = 0.125;
+
+    /// <summary>
+    /// The share of the quota by which index entries may exceed it. Writes that were admitted together overshoot the
+    /// quota a little, and apply should not refuse those.
+    /// </summary>
+    private const double QuotaOvershoot = 0.0625;
+
     private const long UndoMilliseconds = 60 * 60_000;
 
     /// <summary>
@@ -83,7 +99,7 @@ internal sealed class HistoryRoom(
     /// </summary>
     public bool LacksMemory
     {
-        get => Volatile.Read(ref field);
+        get => Volatile.Read(ref field) || FreeKeyBytes <= 0;
         private set => Volatile.Write(ref field, value);
     }
 
@@ -93,15 +109,36 @@ internal sealed class HistoryRoom(
     /// </summary>
     private double BytesOfVersion => ((double)machine.Current.Index.SlabBytes / mostVersions) + VersionBytes;
 
+    /// <summary>The full budget of a write that this replica proposes now. Any thread may read it.</summary>
+    public WorkBudget WriteBudget
+    {
+        get
+        {
+            StateGeneration state = machine.Current;
+
+            // The index may round the size of a key up to twice its length.
+            long room = FreeKeyBytes / 2;
+            if (QuotaBytes is > 0 and long quota)
+            {
+                room = (long)Math.Min(room, ((1 + QuotaOvershoot) * quota) - state.InUseBytes);
+            }
+
+            long affordable = Math.Max(WorkBudget.MinBytes, (long)(WriteShareOfMemory * MemoryBytes));
+            return new(Math.Min(settings.WriteBudgetBytes, affordable), state.StateBytes + Math.Max(0, room));
+        }
+    }
+
+    private long FreeKeyBytes => (long)(KeyShareOfMemory * MemoryBytes) - machine.Current.Index.KeyBytes;
+
     private long QuotaBytes => settings.Now.EffectiveQuotaBytes;
 
-    private HistoryBudget Budget => new(QuotaBytes, machine.Current.Sizes.InUseBytes, machine.Current.HistoryBytes);
+    private HistoryBudget Budget => new(QuotaBytes, machine.Current.InUseBytes, machine.Current.HistoryBytes);
 
     /// <summary>
     /// Returns whether the data would stay below the quota with this many more bytes. Any thread may call it.
     /// </summary>
     public bool Fits(long bytes) =>
-        QuotaBytes is var quota && (quota <= 0 || machine.Current.Sizes.InUseBytes + bytes < quota);
+        QuotaBytes is var quota && (quota <= 0 || machine.Current.InUseBytes + bytes < quota);
 
     /// <summary>Starts a compaction if the memory or the quota needs one. Call it from one thread.</summary>
     /// <param name="raft">The status of this replica. Each member compacts for its own memory. An observer does not,
@@ -151,6 +188,14 @@ internal sealed class HistoryRoom(
     private long RevisionForMemory()
     {
         StateGeneration state = machine.Current;
+
+        // Deleted keys leave the memory only with their history. The last compaction must have had its effect first.
+        bool hasDeletedKeys = state.Index.KeyCount > state.Index.LiveKeys;
+        if (FreeKeyBytes <= 0 && hasDeletedKeys && machine.Trimming.Done >= state.CompactRevision)
+        {
+            return RevisionThatDrops(0, (state.HistoryVersions + 3) / 4);
+        }
+
         long wanted = RevisionToFit(IndexShareOfMemory);
 
         // A large delete doubles the number of versions. The history that can revert it must stay until the memory is

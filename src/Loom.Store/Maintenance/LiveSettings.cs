@@ -19,7 +19,12 @@ internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
     /// The options with the cluster's current settings applied. Any thread may read it. Each put does, so the settings
     /// are parsed only once for each configuration.
     /// </summary>
-    public LoomOptions Now
+    public LoomOptions Now => Current.Options;
+
+    /// <summary>The value of the setting <c>write-budget</c> in bytes. Any thread may read it.</summary>
+    public long WriteBudgetBytes => Current.WriteBudgetBytes;
+
+    private Seen Current
     {
         get
         {
@@ -30,7 +35,7 @@ internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
                 seen = last = new Seen(cluster, SharedSetting.InForce(cluster, own));
             }
 
-            return last.Options;
+            return last;
         }
     }
 
@@ -68,5 +73,9 @@ internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
         }
     }
 
-    private sealed record Seen(Configuration Cluster, LoomOptions Options);
+    private sealed record Seen(Configuration Cluster, LoomOptions Options)
+    {
+        public long WriteBudgetBytes { get; } =
+            SettingText.ParseQuota(Cluster.Setting(SharedSetting.WriteBudget.Name)) ?? WorkBudget.DefaultBytes;
+    }
 }

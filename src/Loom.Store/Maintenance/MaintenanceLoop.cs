@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 using Loom.Store.State;
 using Loom.Store.Subscriptions;
 using Microsoft.Extensions.Logging;
@@ -134,6 +135,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     /// <inheritdoc cref="HistoryRoom.LacksMemory"/>
     public bool LacksMemory => history.LacksMemory;
+
+    /// <inheritdoc cref="HistoryRoom.WriteBudget"/>
+    public WorkBudget WriteBudget => history.WriteBudget;
 
     /// <inheritdoc cref="Erasure.ErasedRevision"/>
     public long ErasedRevision => erasure.ErasedRevision;

@@ -4,7 +4,7 @@ namespace Loom.Administration;
 public sealed record ClusterSetting
 {
     /// <summary>
-    /// The name of the setting: read-leases, read-lease-floor, placement-goal, quota, history,
+    /// The name of the setting: read-leases, read-lease-floor, placement-goal, quota, write-budget, history,
     /// autopilot-failover-delay, autopilot-removal-delay, preferred-datacenters or feature-level.
     /// </summary>
     public required string Name { get; init; }

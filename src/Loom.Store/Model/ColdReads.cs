@@ -45,7 +45,7 @@ internal static class ColdReads
 
     /// <summary>
     /// Aborts the current read if it runs on the caller's thread inside <c>RunAsync</c>, which then repeats it.
-    /// A record store calls this before it waits for the disk.
+    /// A record store calls this before it waits for the disk, and the meter of a read when that has become long.
     /// </summary>
     /// <param name="post">Queues the repeated read on a thread that may block.</param>
     public static void ThrowIfAsynchronous(Action<Action> post)

@@ -113,13 +113,32 @@ internal static class NodeErrors
             $"The cluster has the feature level {level}, and {what} needs level {needed}. Outcome of this write: not applied. Upgrade all members, and then run: loom config set feature-level {needed}"
         );
 
-    public static LoomException RequestTooExpensive(long keys, long bytes) =>
+    public static LoomException WriteTooExpensive(long budgetBytes) =>
         new(
             LoomErrorCode.RequestTooExpensive,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"all writes wait while a transaction, or a delete that returns its previous pairs, is applied. This one looks at more than {keys:N0} keys, or reads more than {bytes >> 20} MiB of values. Nothing was applied. {Fix(LoomErrorCode.RequestTooExpensive)}"
-            )
+            $"This write needs more than its budget of {budgetBytes >> 20} MiB for the keys that it visits and changes, index entries included. Nothing was applied. {Fix(LoomErrorCode.RequestTooExpensive)}"
+        );
+
+    public static LoomException ReadTooExpensive() =>
+        new(
+            LoomErrorCode.RequestTooExpensive,
+            "This read would go through the whole store several times. Send its ranges and conditions in several requests."
+        );
+
+    /// <summary>
+    /// Returns the error for a write that was applied, but whose queries of old revisions have become too expensive
+    /// since it was proposed.
+    /// </summary>
+    public static OutcomeUnknownException ResponseTooExpensive() =>
+        new(
+            LoomErrorCode.RequestTooExpensive,
+            "The write was committed, but its response needs too much work. Read old revisions in a request that writes nothing."
+        );
+
+    public static LoomException NoRoomForEntries(long bytes) =>
+        new(
+            LoomErrorCode.NoSpace,
+            $"The index entries of this write take {bytes} bytes, and the quota or the memory of this replica has no room for them. Nothing was applied. Index fewer values, use shorter keys, or delete records with DeleteInStepsAsync or loom del."
         );
 
     public static ResponseTooLargeException ResponseTooLarge(long bytes, long limit) =>
@@ -188,7 +207,7 @@ internal static class NodeErrors
     public static LoomException NoMemory(long memoryBytes) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The live keys nearly fill the {memoryBytes >> 20} MiB of memory of this replica, so it refuses puts. Outcome of this write: not applied. Deletes and reads still work. Delete keys, or give each member more memory."
+            $"The live keys nearly fill the {memoryBytes >> 20} MiB of memory of this replica, so it refuses puts. Outcome of this write: not applied. Deletes and reads still work. Delete keys with DeleteInStepsAsync or loom del, or give each member more memory."
         );
 
     public static LoomException NoDisk(string why) =>

@@ -67,6 +67,19 @@ internal sealed record SharedSetting(
             text => SettingText.ParseQuota(text) is { } bytes ? SettingText.Quota(bytes) : null
         );
 
+    /// <summary>The setting for the full <see cref="WorkBudget"/>. It has no option, because few clusters need it.</summary>
+    public static SharedSetting WriteBudget { get; } =
+        new(
+            "write-budget",
+            "",
+            "the work that one write may cause, from 16MiB to 2GiB",
+            _ => SettingText.Quota(WorkBudget.DefaultBytes),
+            text =>
+                SettingText.ParseQuota(text) is >= WorkBudget.MinBytes and <= WorkBudget.MaxBytes and long bytes
+                    ? SettingText.Quota(bytes)
+                    : null
+        );
+
     public static SharedSetting History { get; } =
         new(
             "history",
@@ -117,7 +130,18 @@ internal sealed record SharedSetting(
         );
 
     public static IReadOnlyList<SharedSetting> All { get; } =
-    [ReadLeases, ReadLeaseFloor, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters, Level];
+    [
+        ReadLeases,
+        ReadLeaseFloor,
+        Goal,
+        Quota,
+        WriteBudget,
+        History,
+        FailoverDelay,
+        RemovalDelay,
+        PreferredDatacenters,
+        Level,
+    ];
 
     /// <summary>The node's flags that give this setting its first value, without their dashes.</summary>
     private IEnumerable<string> Flags =>

@@ -15,6 +15,12 @@ internal interface IReadState
     long CompactRevision { get; }
 
     /// <summary>
+    /// The meter that this view charges, or null if its work has no limit. A rule charges it too, for work that does
+    /// not pass through the view.
+    /// </summary>
+    WorkMeter? Meter { get; }
+
+    /// <summary>
     /// Finds the newest version of a live key. It reads the record only if the index does not know the version's
     /// numbers.
     /// </summary>

@@ -60,6 +60,12 @@ internal sealed partial class KeyIndex
     /// </summary>
     public long SlabBytes => entries.Bytes + histories.Bytes;
 
+    /// <summary>The bytes that the keys take now, including deleted keys that are not trimmed yet.</summary>
+    public long KeyBytes => entries.UsedBytes;
+
+    /// <summary>The number of keys, including deleted keys that are not trimmed yet.</summary>
+    public long KeyCount => entries.UsedBlocks;
+
     /// <summary>
     /// Finds the record of a key's newest version at or below <paramref name="revision"/>. Returns false if there is
     /// none, or if it is a tombstone. Any thread may call it.
@@ -93,22 +99,24 @@ internal sealed partial class KeyIndex
     /// </summary>
     /// <remarks>
     /// The visitor must not wait or read from a disk, because the index reuses no memory during a walk. Collect a page
-    /// of keys, and then read their records.
+    /// of keys, and then read their records. <paramref name="skips"/> is charged for the keys that the walk passes
+    /// because they are not live. Their number differs between replicas, which trim at their own pace.
     /// </remarks>
     public void Visit<TVisitor>(
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
         long revision,
         ref TVisitor visitor,
-        bool isDescending = false
+        bool isDescending = false,
+        WorkMeter? skips = null
     )
         where TVisitor : struct, IKeyVisitor
     {
         if (revision == long.MaxValue)
         {
             _ = isDescending
-                ? VisitDescending(top, start, end, revision, ref visitor)
-                : Visit(top, start, end, revision, ref visitor);
+                ? VisitDescending(top, start, end, revision, ref visitor, skips)
+                : Visit(top, start, end, revision, ref visitor, skips);
             return;
         }
 
@@ -117,8 +125,8 @@ internal sealed partial class KeyIndex
         {
             KeyNode node = Volatile.Read(ref root).Top;
             _ = isDescending
-                ? VisitDescending(node, start, end, revision, ref visitor)
-                : Visit(node, start, end, revision, ref visitor);
+                ? VisitDescending(node, start, end, revision, ref visitor, skips)
+                : Visit(node, start, end, revision, ref visitor, skips);
         }
         finally
         {
@@ -128,9 +136,10 @@ internal sealed partial class KeyIndex
 
     /// <summary>
     /// Returns how many keys in [start, end) are live at a revision. At the newest revision that costs O(log n). At an
-    /// older one, it also walks the leaves in which a key was created or deleted since. Any thread may call it.
+    /// older one, it also walks the leaves in which a key was created or deleted since, and charges
+    /// <paramref name="walks"/> for them. Any thread may call it.
     /// </summary>
-    public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
+    public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision, WorkMeter? walks = null)
     {
         if (!end.IsEmpty && end.SequenceCompareTo(start) <= 0)
         {
@@ -139,14 +148,14 @@ internal sealed partial class KeyIndex
 
         if (revision == long.MaxValue)
         {
-            return Count(top, start, end, revision);
+            return Count(top, start, end, revision, walks);
         }
 
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
         try
         {
             KeyRoot seen = Volatile.Read(ref root);
-            return Count(seen.Top, start, end, Math.Min(revision, seen.NewestMain));
+            return Count(seen.Top, start, end, Math.Min(revision, seen.NewestMain), walks);
         }
         finally
         {
@@ -307,7 +316,8 @@ internal sealed partial class KeyIndex
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
         long revision,
-        ref TVisitor visitor
+        ref TVisitor visitor,
+        WorkMeter? skips
     )
         where TVisitor : struct, IKeyVisitor
     {
@@ -318,7 +328,7 @@ internal sealed partial class KeyIndex
                 KeyNode child = branch.Children[i]!;
                 bool goesOn = child.IsEmptyAt(revision)
                     ? end.IsEmpty || entries.KeyOf(branch.FirstKeys[i]).SequenceCompareTo(end) < 0
-                    : Visit(child, start, end, revision, ref visitor);
+                    : Visit(child, start, end, revision, ref visitor, skips);
                 if (!goesOn)
                 {
                     return false;
@@ -335,8 +345,14 @@ internal sealed partial class KeyIndex
             Locate(leaf, start, out position);
         }
 
+        ulong deleted = revision == long.MaxValue ? leaf.KnownDeleted : 0;
         for (; position < leaf.Count; position++)
         {
+            if ((deleted & (1UL << position)) != 0)
+            {
+                continue;
+            }
+
             ExpectAt(leaf, position + EntriesAhead);
             ReadOnlySpan<byte> key = KeyOf(leaf, position);
             if (!end.IsEmpty && key.SequenceCompareTo(end) >= 0)
@@ -344,7 +360,11 @@ internal sealed partial class KeyIndex
                 return false;
             }
 
-            if (TryLiveAt(leaf.Entries[position], revision, out KeyHead head) && !visitor.Visit(key, head))
+            if (!TryLiveAt(leaf.Entries[position], revision, out KeyHead head))
+            {
+                Skip(leaf, position, revision, skips);
+            }
+            else if (!visitor.Visit(key, head))
             {
                 return false;
             }
@@ -361,7 +381,8 @@ internal sealed partial class KeyIndex
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
         long revision,
-        ref TVisitor visitor
+        ref TVisitor visitor,
+        WorkMeter? skips
     )
         where TVisitor : struct, IKeyVisitor
     {
@@ -372,7 +393,7 @@ internal sealed partial class KeyIndex
                 KeyNode child = branch.Children[i]!;
                 bool goesOn = child.IsEmptyAt(revision)
                     ? entries.KeyOf(branch.FirstKeys[i]).SequenceCompareTo(start) > 0
-                    : VisitDescending(child, start, end, revision, ref visitor);
+                    : VisitDescending(child, start, end, revision, ref visitor, skips);
                 if (!goesOn)
                 {
                     return false;
@@ -389,8 +410,14 @@ internal sealed partial class KeyIndex
             Locate(leaf, end, out behind);
         }
 
+        ulong deleted = revision == long.MaxValue ? leaf.KnownDeleted : 0;
         for (int position = behind - 1; position >= 0; position--)
         {
+            if ((deleted & (1UL << position)) != 0)
+            {
+                continue;
+            }
+
             ExpectAt(leaf, position - EntriesAhead);
             ReadOnlySpan<byte> key = KeyOf(leaf, position);
             if (key.SequenceCompareTo(start) < 0)
@@ -398,7 +425,11 @@ internal sealed partial class KeyIndex
                 return false;
             }
 
-            if (TryLiveAt(leaf.Entries[position], revision, out KeyHead head) && !visitor.Visit(key, head))
+            if (!TryLiveAt(leaf.Entries[position], revision, out KeyHead head))
+            {
+                Skip(leaf, position, revision, skips);
+            }
+            else if (!visitor.Visit(key, head))
             {
                 return false;
             }
@@ -412,7 +443,7 @@ internal sealed partial class KeyIndex
     /// the leaves whose counts are newer than the revision. The revision must not be newer than the root, because
     /// entries change in place.
     /// </summary>
-    private long Count(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
+    private long Count(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision, WorkMeter? walks)
     {
         if (start.IsEmpty && end.IsEmpty && node.LiveSince <= revision)
         {
@@ -426,15 +457,32 @@ internal sealed partial class KeyIndex
             long sum = 0;
             for (int i = first; i <= last; i++)
             {
-                sum += Count(branch.Children[i]!, i == first ? start : default, i == last ? end : default, revision);
+                sum += Count(
+                    branch.Children[i]!,
+                    i == first ? start : default,
+                    i == last ? end : default,
+                    revision,
+                    walks
+                );
             }
 
             return sum;
         }
 
         Counter counter = default;
-        Visit(node, start, end, revision, ref counter);
+        walks?.Charge(node.Count * WorkMeter.VisitBytes);
+        Visit(node, start, end, revision, ref counter, null);
         return counter.Keys;
+    }
+
+    /// <summary>Notes that a walk has passed a key that is not live at its revision.</summary>
+    private static void Skip(KeyLeaf leaf, int position, long revision, WorkMeter? skips)
+    {
+        skips?.Charge(WorkMeter.VisitBytes);
+        if (revision == long.MaxValue)
+        {
+            leaf.KnownDeleted |= 1UL << position;
+        }
     }
 
     private struct Counter : IKeyVisitor

@@ -80,6 +80,13 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 {
     public EntryNumbers Entries;
 
+    /// <summary>
+    /// Has a bit for each position at which a walk of the writer has found a deleted key, so that its next walk skips
+    /// that key. Apply cannot charge for deleted keys, so they must cost it almost nothing (rule S12). Each change of
+    /// the leaf clears the bits, and readers never use them.
+    /// </summary>
+    public ulong KnownDeleted;
+
     public KeyLeaf Own(long generation, KeyNodePool<KeyLeaf> pool)
     {
         if (Generation == generation)
@@ -90,6 +97,7 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
         KeyLeaf copy = pool.Exchange(this, generation) ?? new(generation);
         CopyCountsTo(copy, generation);
         ((ReadOnlySpan<int>)Entries)[..Count].CopyTo(copy.Entries);
+        copy.KnownDeleted = 0;
         return copy;
     }
 
@@ -98,6 +106,7 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
         Span<int> entries = Entries;
         entries[position..Count].CopyTo(entries[(position + 1)..]);
         entries[position] = entry;
+        KnownDeleted = 0;
         Count++;
     }
 
@@ -105,6 +114,7 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
     {
         Span<int> entries = Entries;
         entries[(position + 1)..Count].CopyTo(entries[position..]);
+        KnownDeleted = 0;
         Count--;
     }
 
@@ -115,6 +125,7 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
     public void MoveTo(KeyLeaf other, int from)
     {
         ((ReadOnlySpan<int>)Entries)[from..Count].CopyTo(((Span<int>)other.Entries)[other.Count..]);
+        KnownDeleted = 0;
         other.Count += Count - from;
         Count = from;
     }

@@ -73,6 +73,12 @@ internal sealed class EntrySlab
 
     public long Bytes { get; private set; }
 
+    /// <summary>The bytes of the blocks that hold a key now.</summary>
+    public long UsedBytes { get; private set; }
+
+    /// <summary>The number of blocks that hold a key now.</summary>
+    public long UsedBlocks { get; private set; }
+
     /// <summary>
     /// A reference to the versions of the key with the number <paramref name="entry"/>, for the writer. Once readers
     /// can reach the key, only <see cref="Write"/> may change them.
@@ -121,7 +127,10 @@ internal sealed class EntrySlab
 
     public int Add(ReadOnlySpan<byte> key, in KeyState state)
     {
-        int entry = Allocate(BlockSize(key.Length));
+        int size = BlockSize(key.Length);
+        int entry = Allocate(size);
+        UsedBytes += size;
+        UsedBlocks++;
         ref Header header = ref HeaderOf(entry);
         header = new() { KeyBytes = key.Length, State = state };
         key.CopyTo(BytesBehind(ref header));
@@ -131,6 +140,8 @@ internal sealed class EntrySlab
     public void Free(int entry)
     {
         int size = BlockSize(HeaderOf(entry).KeyBytes);
+        UsedBytes -= size;
+        UsedBlocks--;
         if (size > ChunkBytes)
         {
             Bytes -= size;

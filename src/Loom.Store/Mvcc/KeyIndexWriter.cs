@@ -251,6 +251,7 @@ internal sealed partial class KeyIndex
 
     private void AddToSums(int live)
     {
+        pathLeaf.KnownDeleted = 0;
         pathLeaf.Live += live;
         pathLeaf.LiveSince = newest.Main;
         for (int level = 0; level < pathDepth; level++)

@@ -13,15 +13,15 @@ internal readonly struct ReadView(
     IRecordReads records,
     long revision,
     long compactRevision,
-    ResponseBound? bound = null
+    ResponseBound? bound = null,
+    WorkMeter? meter = null
 ) : IReadState
 {
     public long Revision => revision;
 
     public long CompactRevision => compactRevision;
 
-    /// <summary>Returns a view of the same state at an older revision.</summary>
-    public ReadView At(long older) => new(index, records, Math.Min(older, revision), compactRevision);
+    public WorkMeter? Meter => meter;
 
     public bool TryGetHead(ReadOnlyMemory<byte> key, out KeyHead head)
     {
@@ -40,11 +40,27 @@ internal readonly struct ReadView(
         return true;
     }
 
-    /// <summary>Returns the same view with a limit on the memory of one response.</summary>
-    public ReadView Within(ResponseBound? response) => new(index, records, revision, compactRevision, response);
+    /// <summary>Returns the same view with limits for one read.</summary>
+    /// <param name="work">Is charged for all that is done through the view, or null.</param>
+    /// <param name="maxResponseBytes">The memory that the response may hold, or 0 for no limit.</param>
+    public ReadView Within(WorkMeter? work, long maxResponseBytes = 0) =>
+        new(index, records, revision, compactRevision, maxResponseBytes > 0 ? new(maxResponseBytes) : null, work);
 
     public void Visit<TVisitor>(KeyRange range, long at, ref TVisitor visitor, bool isDescending = false)
-        where TVisitor : struct, IKeyVisitor => Visit(index, range, at <= 0 ? revision : at, ref visitor, isDescending);
+        where TVisitor : struct, IKeyVisitor
+    {
+        long read = RevisionToRead(at);
+        if (meter is null)
+        {
+            Visit(index, range, read, ref visitor, isDescending);
+            return;
+        }
+
+        meter.ChargeSeek(range);
+        MeteredVisitor<TVisitor> metered = new(visitor, meter);
+        Visit(index, range, read, ref metered, isDescending, meter);
+        visitor = metered.Visitor;
+    }
 
     public bool TryGetLease(ReadOnlySpan<byte> key, in KeyHead head, out long lease)
     {
@@ -52,26 +68,25 @@ internal readonly struct ReadView(
         return head.Mark is { Bytes: > 0, HasLease: false };
     }
 
-    public void Read(ReadOnlySpan<RecordKey> places, List<KeyValue> pairs) =>
+    public void Read(ReadOnlySpan<RecordKey> places, List<KeyValue> pairs)
+    {
         RecordReads.ReadMany(records, places, pairs);
+        meter?.ChargeReads(pairs, places.Length);
+    }
 
     public KeyValue? Find(ReadOnlyMemory<byte> key, long at)
     {
-        if (!index.TryFindHead(key.Span, at <= 0 ? revision : at, out KeyHead head))
+        if (!index.TryFindHead(key.Span, RevisionToRead(at), out KeyHead head))
         {
             return null;
         }
 
-        if (bound is null)
-        {
-            return RecordReads.Read(records, head.At, key.Span);
-        }
-
-        bound.Hold(ResponseBound.PairBytes + head.Mark.Bytes);
+        bound?.Hold(ResponseBound.PairBytes + head.Mark.Bytes);
         KeyValue pair = RecordReads.Read(records, head.At, key.Span);
+        meter?.ChargeRead(pair);
         if (head.Mark.Bytes == 0)
         {
-            bound.Hold(ResponseBound.BytesOf(pair));
+            bound?.Hold(ResponseBound.BytesOf(pair));
         }
 
         return pair;
@@ -86,7 +101,7 @@ internal readonly struct ReadView(
         return found ? at.Main : 0;
     }
 
-    public long Count(KeyRange range, long at) => Count(index, range, at <= 0 ? revision : at);
+    public long Count(KeyRange range, long at) => Count(index, range, RevisionToRead(at), meter);
 
     public void Hold(long bytes) => bound?.Hold(bytes);
 
@@ -107,7 +122,8 @@ internal readonly struct ReadView(
         KeyRange range,
         long at,
         ref TVisitor visitor,
-        bool isDescending = false
+        bool isDescending = false,
+        WorkMeter? skips = null
     )
         where TVisitor : struct, IKeyVisitor
     {
@@ -125,13 +141,20 @@ internal readonly struct ReadView(
                 range.IsOpenEnded() ? default : range.End.Span,
                 at,
                 ref visitor,
-                isDescending
+                isDescending,
+                skips
             );
         }
     }
 
-    internal static long Count(KeyIndex index, KeyRange range, long at) =>
+    internal static long Count(KeyIndex index, KeyRange range, long at, WorkMeter? walks = null) =>
         range.IsSingle ? (index.TryFind(range.Start.Span, at, out _) ? 1 : 0)
         : range.IsEmpty() ? 0
-        : index.Count(range.Start.Span, range.IsOpenEnded() ? default : range.End.Span, at);
+        : index.Count(range.Start.Span, range.IsOpenEnded() ? default : range.End.Span, at, walks);
+
+    /// <summary>
+    /// Returns the revision to ask the index for. It is never above this view's, because a caller may name any number,
+    /// and the index keeps the highest one for the walks of its writer.
+    /// </summary>
+    private long RevisionToRead(long at) => at <= 0 ? revision : Math.Min(at, revision);
 }

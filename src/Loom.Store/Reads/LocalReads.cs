@@ -70,7 +70,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
 
     /// <summary>Runs a query whose form has been checked.</summary>
     /// <returns>0 on success, or the error code if the query's revision is compacted or in the future.</returns>
-    public LoomErrorCode Range(RangeQuery query, out RangeResult? result)
+    public LoomErrorCode Range(RangeQuery query, out RangeResult? result, CancellationToken cancellationToken = default)
     {
         while (true)
         {
@@ -84,12 +84,10 @@ internal sealed class LocalReads(LoomStateMachine machine)
             }
 
             long read = query.Revision.Number <= 0 ? view.Revision : query.Revision.Number;
+            ReadMeter? meter = query.Range.IsSingle ? null : ReadMeter.For(state, query.MaxBytes, cancellationToken);
             try
             {
-                RangeResult response = RangeRule.Run(
-                    query,
-                    query.MaxBytes > 0 ? view.Within(new ResponseBound(query.MaxBytes)) : view
-                );
+                RangeResult response = RangeRule.Run(query, view.Within(meter, query.MaxBytes));
                 if (state.CompactRevision <= read)
                 {
                     result = response;
@@ -99,6 +97,10 @@ internal sealed class LocalReads(LoomStateMachine machine)
             catch (ResponseBoundException)
             {
                 throw NodeErrors.ResponseTooLarge(RangeWeight.Of(query, view), query.MaxBytes);
+            }
+            catch (WorkExceededException)
+            {
+                throw NodeErrors.ReadTooExpensive();
             }
             catch (RecordGoneException exception)
             {
@@ -110,18 +112,23 @@ internal sealed class LocalReads(LoomStateMachine machine)
 
     /// <summary>Runs a read-only transaction at one revision. Its form must have been checked.</summary>
     /// <returns>0 on success, or the error code if one of its reads asks for a compacted or future revision.</returns>
-    public LoomErrorCode Transact(Transaction transaction, out TransactionResult? result)
+    public LoomErrorCode Transact(
+        Transaction transaction,
+        out TransactionResult? result,
+        CancellationToken cancellationToken = default
+    )
     {
         while (true)
         {
             StateGeneration state = machine.ServingKeys;
             ReadView view = state.View;
             long oldest = Oldest(transaction, view.Revision);
+            ReadMeter meter = ReadMeter.For(state, transaction.MaxBytes, cancellationToken);
             try
             {
                 LoomErrorCode refusal = TransactionRule.Read(
                     transaction,
-                    transaction.MaxBytes > 0 ? view.Within(new ResponseBound(transaction.MaxBytes)) : view,
+                    view.Within(meter, transaction.MaxBytes),
                     out result
                 );
 
@@ -134,7 +141,11 @@ internal sealed class LocalReads(LoomStateMachine machine)
             }
             catch (ResponseBoundException)
             {
-                throw NodeErrors.ResponseTooLarge(RangeWeight.Of(transaction, view), transaction.MaxBytes);
+                throw TooLarge(transaction, view.Within(meter));
+            }
+            catch (WorkExceededException)
+            {
+                throw NodeErrors.ReadTooExpensive();
             }
             catch (RecordGoneException exception)
             {
@@ -147,46 +158,38 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
     }
 
-    /// <summary>
-    /// Returns whether applying a command would stay within the budget of <see cref="RequestWork"/>. If the command
-    /// asks for old revisions, this may have to read their records.
-    /// </summary>
-    public bool IsAffordable(Command command)
-    {
-        while (true)
-        {
-            StateGeneration state = machine.Current;
-            try
-            {
-                return RequestWork.Allows(command, state.View);
-            }
-            catch (LoomException error) when (IsReplaced(state, error)) { }
-        }
-    }
-
-    /// <inheritdoc cref="DecidingRecords.Read(Command, in ReadView)"/>
-    public ValueTask<Command> ReadDecidingAsync(Command command, CancellationToken cancellationToken) =>
+    /// <summary>Does the reads that must precede the proposal of a command, and returns their work in bytes.</summary>
+    /// <exception cref="LoomException">A record is damaged, or the work exceeds <paramref name="budget"/>.</exception>
+    public ValueTask<long> ReadBeforeProposalAsync(Command command, long budget, CancellationToken cancellationToken) =>
         ColdReads.RunAsync(
-            (Reads: this, Command: command),
-            static call => call.Reads.ReadDeciding(call.Command),
+            (Reads: this, Command: command, Budget: budget, Token: cancellationToken),
+            static call => call.Reads.ReadBeforeProposal(call.Command, call.Budget, call.Token),
             cancellationToken
         );
 
-    /// <inheritdoc cref="DecidingRecords.Read(Command, in ReadView)"/>
-    public Command ReadDeciding(Command command)
+    /// <inheritdoc cref="ReadBeforeProposalAsync"/>
+    public long ReadBeforeProposal(Command command, long budget, CancellationToken cancellationToken = default)
     {
         StateGeneration state = machine.Current;
+        ReadMeter meter = new(budget, 0, cancellationToken);
         try
         {
-            DecidingRecords.Read(command, state.View);
+            ReadsBeforeApply.Read(command, state.View.Within(meter), withHistory: true);
+        }
+        catch (WorkExceededException)
+        {
+            throw NodeErrors.WriteTooExpensive(budget);
         }
         catch (RecordGoneException)
         {
             // A newer write and a compaction have overtaken this view. Apply will read the newer record.
         }
-        catch (LoomException error) when (IsReplaced(state, error)) { }
+        catch (LoomException error) when (IsReplaced(state, error))
+        {
+            return ReadBeforeProposal(command, budget, cancellationToken);
+        }
 
-        return command;
+        return meter.Used;
     }
 
     /// <summary>Computes etcd's HashKV of the history up to a revision, or up to the newest one if that is 0.</summary>
@@ -260,6 +263,19 @@ internal sealed class LocalReads(LoomStateMachine machine)
                 ThrowUnlessOvertaken(state, view.Revision, exception);
             }
             catch (LoomException error) when (IsReplaced(state, error)) { }
+        }
+    }
+
+    /// <summary>Returns the error for a read-only transaction whose response exceeds its limit, with its size.</summary>
+    private static LoomException TooLarge(Transaction transaction, in ReadView metered)
+    {
+        try
+        {
+            return NodeErrors.ResponseTooLarge(RangeWeight.Of(transaction, metered), transaction.MaxBytes);
+        }
+        catch (WorkExceededException)
+        {
+            return NodeErrors.ReadTooExpensive();
         }
     }
 

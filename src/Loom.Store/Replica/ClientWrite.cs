@@ -32,6 +32,11 @@ internal sealed class ClientWrite
     }
 
     /// <summary>
+    /// True if the client asks for the full <see cref="WorkBudget"/>, because the write has exceeded its first one.
+    /// </summary>
+    public bool IsLarge { get; init; }
+
+    /// <summary>
     /// The outcome that the log has given this sequence number, which holds for all attempts at all replicas. It is
     /// null while this replica does not know the outcome.
     /// </summary>

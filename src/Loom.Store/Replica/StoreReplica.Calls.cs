@@ -24,11 +24,12 @@ namespace Loom.Store.Replica;
 /// <list type="bullet">
 /// <item><see cref="Check"/> tests the form of the command. The caller's rights are checked next, by
 /// <c>CallerAccess</c>.</item>
-/// <item><c>ProposeAsync</c> bounds the work and the response, and lets the write wait for a turn or for stored
+/// <item><c>ProposeAsync</c> bounds the response, and lets the write wait for a turn or for stored
 /// values.</item>
 /// <item><see cref="AdmitAsync"/> checks disk space, memory, the quota and the alarms.</item>
 /// <item><see cref="ProposeCheckedAsync"/> has <see cref="Send"/> encode the command and hand it to Raft, and waits
-/// until this replica has applied it. Raft retries a lost proposal and applies it only once (rule P1).</item>
+/// until this replica has applied it. Raft retries a lost proposal and applies it only once (rule P1). A write that
+/// exceeds its first budget is sent again as a large write (StoreReplica.Work.cs).</item>
 /// </list>
 /// <para>These checks see only the local state, which may be stale. The decision that counts is made later by
 /// <see cref="StoreMachine"/>, on every member, when the entry is applied.</para>
@@ -104,21 +105,7 @@ internal sealed partial class StoreReplica
     )
     {
         Observer?.Writers.Sample(command);
-        if (!Reads.IsAffordable(command))
-        {
-            throw NodeErrors.RequestTooExpensive(RequestWork.MaxKeys, RequestWork.MaxBytes);
-        }
-
-        long maxResponseBytes = WriteResponseSize.MostOf(command);
-        if (maxResponseBytes > 0)
-        {
-            long responseBytes = WriteResponseSize.Weigh(command, Machine.Current.View);
-            if (responseBytes > maxResponseBytes)
-            {
-                throw NodeErrors.ResponseTooLarge(responseBytes, maxResponseBytes);
-            }
-        }
-
+        RequireResponseSize(command);
         if (command is TransactionCommand { Transaction.Turn: { IsJoin: true } join })
         {
             return JoinTurnsAsync(command, join, write, cancellationToken);
@@ -126,7 +113,7 @@ internal sealed partial class StoreReplica
 
         // If another process has its turn at these keys, this write waits so as not to make it conflict (rule X5).
         Task? turn = Machine.Turns.HoldBack(command, cancellationToken);
-        if (turn is not null || CommandWriter.ReadsValues(command))
+        if (turn is not null || ReadsBeforeApply.AreNeeded(command))
         {
             return ProposeIfReadableAsync(command, write, turn ?? Task.CompletedTask, cancellationToken);
         }
@@ -148,8 +135,11 @@ internal sealed partial class StoreReplica
     )
     {
         await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Reads.ReadDecidingAsync(command, cancellationToken).ConfigureAwait(false);
-        return await AdmitAsync(command, write, cancellationToken).ConfigureAwait(false);
+        long work = await Reads
+            .ReadBeforeProposalAsync(command, maintenance.WriteBudget.Bytes, cancellationToken)
+            .ConfigureAwait(false);
+        Command measured = work > ReadsBeforeApply.SmallBytes ? command with { LargeTries = 1 } : command;
+        return await AdmitAsync(measured, write, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -462,6 +452,7 @@ internal sealed partial class StoreReplica
         int history = ((command as TransactionCommand)?.Transaction.History ?? Machine.History).Number;
         await features.RequireAsync(command, cancellationToken).ConfigureAwait(false);
 
+        bool isLarge = command.LargeTries > 0 || write?.IsLarge == true;
         using Activity? activity = StoreTelemetry.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
         long started = metrics is null ? 0 : time.GetTimestamp();
@@ -469,7 +460,10 @@ internal sealed partial class StoreReplica
         int bytes = 0;
         try
         {
-            response = await Send(command, write, history, out bytes, cancellationToken).ConfigureAwait(false);
+            using IDisposable? permit = isLarge
+                ? await largeWrites.EnterAsync(command.Caller?.User, cancellationToken).ConfigureAwait(false)
+                : null;
+            response = await Send(command, write, history, isLarge, out bytes, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {
@@ -487,13 +481,13 @@ internal sealed partial class StoreReplica
         Observer?.Written(command, bytes, response, activity);
         if (response.Outcome.Code != 0)
         {
-            throw RefusalOf((LoomErrorCode)response.Outcome.Code);
+            return await RetryAsLargeAsync(command, write, response.Outcome, cancellationToken).ConfigureAwait(false);
         }
 
-        // The write was applied, but its response needs a record that is damaged on this member.
-        if (response.Result is LoomException damage)
+        // The write was applied, but this replica could not build its response.
+        if (response.Result is LoomException noResponse)
         {
-            throw NodeErrors.ResponseDamaged(damage);
+            throw noResponse;
         }
 
         return response;
@@ -513,15 +507,18 @@ internal sealed partial class StoreReplica
         Command command,
         ClientWrite? write,
         int history,
+        bool isLarge,
         out int bytes,
         CancellationToken cancellationToken
     )
     {
         // A command that needs no space, such as a delete, is admitted from a reserve when all else is full (rule S6).
         bool isReserved = SpaceCost.Of(command) == 0;
-        long date = AgreedDate();
-        ReadOnlySpan<byte> payload = CommandWriter.Write(command, date);
-        bytes = payload.Length - (date > 0 ? CommandWriter.DateBytes : 0);
+
+        // An expiry must not wait behind large writes, and the leader has only one under way.
+        bool isFirstTry = !isLarge && command is not LeaseExpireCommand;
+        ReadOnlySpan<byte> payload = CommandWriter.Write(command, AgreedDate(), maintenance.WriteBudget, isFirstTry);
+        bytes = payload.Length - CommandWriter.TrailerBytes;
 
         // The size limit is meant for callers. A small limit must not keep leases from expiring.
         if (bytes > Options.MaxRequestBytes && command is not LeaseExpireCommand)
@@ -532,7 +529,7 @@ internal sealed partial class StoreReplica
         // A group needs its own entry, because the audit feed numbers its transactions in the same way as the writes of
         // a shared entry.
         bool isGroup = command is TransactionCommand { Transaction.IsGroup: true };
-        if (write is null && !isGroup && CommandWriter.MayShare(payload))
+        if (write is null && !isGroup && !isLarge && CommandWriter.MayShare(payload))
         {
             return node.ShareAsync(payload, isReserved, history, cancellationToken);
         }

@@ -30,6 +30,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly IndexTrimming trimming;
     private readonly MaintenanceLoop maintenance;
     private readonly FeatureGate features;
+    private readonly LargeWrites largeWrites;
     private readonly BoundedReads bounded;
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
@@ -62,6 +63,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         time ??= TimeProvider.System;
         this.time = time;
         features = new FeatureGate(node, ConfirmAsync);
+        largeWrites = new LargeWrites(options.RequestTimeout);
         Machine = machine;
         Options = options;
         Reads = new LocalReads(machine);

@@ -16,19 +16,16 @@ internal static class DeleteRule
 
     public static long Stage(DeleteOperation delete, StagedView state, bool wantsResult, out DeleteResult? result)
     {
-        List<KeyValue>? previous = wantsResult && delete.IncludePrevious ? [] : null;
-        if (previous is not null)
-        {
-            _ = RangeReads.InKeyOrder(new RangeQuery(delete.Range), state, previous);
-        }
-
+        IReadOnlyList<KeyValue> previous = delete.IncludePrevious
+            ? state.Responses.Previous(delete.Range, wantsResult)
+            : [];
         int deleted = state.Delete(delete.Range);
         result = wantsResult
             ? new DeleteResult
             {
                 Revision = new Revision(state.Revision),
                 DeletedCount = deleted,
-                Previous = previous ?? (IReadOnlyList<KeyValue>)[],
+                Previous = previous,
             }
             : null;
         return deleted;

@@ -49,10 +49,11 @@ internal static class IndexRule
             }
         }
 
+        IndexDrops? drops = null;
         LoomErrorCode refusal = 0;
         for (int i = 0; i < maps.Count && refusal == 0; i++)
         {
-            refusal = maps[i].Complete(mayRefuse);
+            refusal = maps[i].Complete(mayRefuse, ref drops);
         }
 
         return refusal;
@@ -87,16 +88,28 @@ internal static class IndexRule
             return true;
         }
 
+        // The changes of one map usually follow each other, and one look at its indexes is enough for them.
+        ReadOnlyMemory<byte>? withoutIndexes = null;
         foreach (ref readonly Change change in state.Batch.Span)
         {
             MapPart part = MapKeys.PartOf(change.Key.Span, out int nameLength);
-            if (
-                part == MapPart.IndexState
-                || (part != MapPart.None && state.Indexes.Of(change.Key[..nameLength]).Length > 0)
-            )
+            if (part == MapPart.IndexState)
             {
                 return true;
             }
+
+            ReadOnlyMemory<byte> map = change.Key[..nameLength];
+            if (part == MapPart.None || withoutIndexes?.Span.SequenceEqual(map.Span) == true)
+            {
+                continue;
+            }
+
+            if (state.Indexes.Of(map).Length > 0)
+            {
+                return true;
+            }
+
+            withoutIndexes = map;
         }
 
         return false;

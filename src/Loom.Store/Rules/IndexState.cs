@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
@@ -9,6 +10,8 @@ namespace Loom.Store.Rules;
 internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isEnforced)
 {
     public string Id => id;
+
+    public string Name { get; } = IndexDefinition.NameOf(id);
 
     public bool IsBuilt => isBuilt;
 
@@ -26,8 +29,10 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isE
     /// <summary>Returns the indexes of a map, in the order of the keys of their definitions.</summary>
     /// <param name="keys">The key layout of the map.</param>
     /// <param name="found">The map's keys in the range <see cref="MapKeys.IndexStates"/>.</param>
-    public static IndexState[] ReadAll(MapKeys keys, List<ReadOnlyMemory<byte>> found)
+    /// <param name="meter">Is charged for the objects, which hold each key several times.</param>
+    public static IndexState[] ReadAll(MapKeys keys, List<ReadOnlyMemory<byte>> found, WorkMeter? meter = null)
     {
+        meter?.Charge(found.Sum(static key => WorkMeter.RecordBytes + (5L * key.Length)));
         List<(string Index, string State)> states = found.ConvertAll(key => keys.ReadState(key.Span));
         ILookup<string, string> ofIndex = states.ToLookup(one => one.Index, one => one.State);
         return

@@ -19,12 +19,23 @@ internal sealed class InstalledIndexes(StagedView state)
     /// <summary>Roughly the bytes that the objects of one map or one index take, besides their keys.</summary>
     private const int OverheadBytes = 256;
 
-    private readonly Dictionary<ReadOnlyMemory<byte>, IndexState[]> byMap = new(KeyEquality.Instance);
+    private readonly Dictionary<ReadOnlyMemory<byte>, (IndexState[] Indexes, long Work)> byMap = new(
+        KeyEquality.Instance
+    );
     private long bytes;
 
     /// <summary>Returns the indexes of a map, given its name in UTF-8.</summary>
-    public IndexState[] Of(ReadOnlyMemory<byte> map) =>
-        byMap.TryGetValue(map, out IndexState[]? known) ? known : Read(new MapKeys(map.ToArray()));
+    public IndexState[] Of(ReadOnlyMemory<byte> map)
+    {
+        if (!byMap.TryGetValue(map, out (IndexState[] Indexes, long Work) known))
+        {
+            return Read(new MapKeys(map.ToArray()));
+        }
+
+        // A replica that has just started must read them, and both must reach the budget at the same point (rule S12).
+        state.Meter.Charge(known.Work);
+        return known.Indexes;
+    }
 
     /// <summary>
     /// Clears the cache if a key may belong to the definition or state of an index. It must be called for each key
@@ -40,9 +51,10 @@ internal sealed class InstalledIndexes(StagedView state)
 
     private IndexState[] Read(MapKeys keys)
     {
+        long usedBefore = state.Meter.Used;
         List<ReadOnlyMemory<byte>> found = state.KeysBefore(keys.IndexStates);
-        IndexState[] indexes = found.Count == 0 ? [] : IndexState.ReadAll(keys, found);
-        byMap.Add(keys.Name, indexes);
+        IndexState[] indexes = found.Count == 0 ? [] : IndexState.ReadAll(keys, found, state.Meter);
+        byMap.Add(keys.Name, (indexes, state.Meter.Used - usedBefore));
 
         // An index holds its id as text and as bytes, and two prefixes that contain it.
         bytes +=

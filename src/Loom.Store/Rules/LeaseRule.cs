@@ -33,7 +33,7 @@ internal static class LeaseRule
     }
 
     /// <summary>
-    /// Ends a lease, and deletes its keys in key order at one revision. A lease without keys makes no revision.
+    /// Ends a lease, and deletes its keys (<see cref="LeaseEnds"/>). A lease without keys makes no revision.
     /// </summary>
     public static Decision Revoke(long id, StagedView state, bool wantsResult)
     {
@@ -42,7 +42,7 @@ internal static class LeaseRule
             return Decision.Refuse(LoomErrorCode.LeaseNotFound, state.Revision);
         }
 
-        End(lease, state);
+        LeaseEnds.Stage([lease], state);
         return new Decision(new Outcome(0, 0, state.Revision, 1), wantsResult ? new Revision(state.Revision) : null);
     }
 
@@ -61,7 +61,7 @@ internal static class LeaseRule
             {
                 seconds?[i] = RenewResult.Denied;
             }
-            else if (state.Leases.TryFind(ids[i], out Lease lease))
+            else if (state.Leases.TryFindUsable(ids[i], out Lease lease))
             {
                 renewed++;
                 state.Batch.SetLease(lease.Renewed(state.ClusterTime));
@@ -76,22 +76,22 @@ internal static class LeaseRule
     }
 
     /// <summary>
-    /// Ends those of the named leases that are due now, in the order of their ids and at one revision. The others were
+    /// Ends those of the named leases that are due now, in the order of their ids. The others were
     /// renewed meanwhile, or are gone. It ends none if the entry was appended in another term than its proposer's.
     /// </summary>
     public static Decision Expire(LeaseExpireCommand expire, StagedView state, bool wantsResult)
     {
-        long ended = 0;
+        List<Lease> due = [];
         IReadOnlyList<long> ids = IsOfTerm(expire, state) ? expire.Ids : [];
         for (int i = 0; i < ids.Count; i++)
         {
             if (state.Leases.TryFind(ids[i], out Lease lease) && MayEnd(lease, state))
             {
-                ended++;
-                End(lease, state);
+                due.Add(lease);
             }
         }
 
+        int ended = LeaseEnds.Stage(due, state);
         return new Decision(
             new Outcome(0, 0, state.Revision, ended),
             wantsResult ? new Revision(state.Revision) : null
@@ -101,16 +101,6 @@ internal static class LeaseRule
     private static bool IsOfTerm(LeaseExpireCommand expire, StagedView state) => expire.Term == state.Term;
 
     private static bool MayEnd(in Lease lease, StagedView state) => lease.IsDue(state.ClusterTime);
-
-    private static void End(in Lease lease, StagedView state)
-    {
-        foreach (ReadOnlyMemory<byte> key in state.Leases.KeysOf(lease.Id))
-        {
-            state.Batch.Delete(key);
-        }
-
-        state.Batch.EndLease(lease);
-    }
 }
 
 /// <summary>The result of a command that renews leases.</summary>

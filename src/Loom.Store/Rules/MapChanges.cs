@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
@@ -10,6 +11,7 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
 {
     private readonly List<ReadOnlyMemory<byte>> records = [];
     private readonly List<string> dropped = [];
+    private readonly List<string> defined = [];
     private bool writesState;
     private bool writesDerived;
 
@@ -22,20 +24,18 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
         {
             records.Add(key);
         }
-        else if (
-            part == MapPart.IndexState
-            && keys.ReadState(key.Span) is (string index, "")
-            && !state.TryGetHead(key, out _)
-        )
+        else if (part == MapPart.IndexState)
         {
-            dropped.Add(index);
+            NoteState(key);
         }
     }
 
     /// <summary>
     /// Stages the changes of the index entries. Returns the code with which the command must be refused, or 0.
     /// </summary>
-    public LoomErrorCode Complete(bool mayRefuse)
+    /// <param name="mayRefuse">False for the end of a lease, which must succeed whatever keys it has.</param>
+    /// <param name="drops">The drops of indexes in all maps of the command. The first map that needs it sets it.</param>
+    public LoomErrorCode Complete(bool mayRefuse, ref IndexDrops? drops)
     {
         IndexState[] indexes = ReadIndexes();
         if (writesDerived && indexes.Length > 0 && mayRefuse)
@@ -43,10 +43,18 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
             return LoomErrorCode.OutdatedMap;
         }
 
-        dropped.ForEach(Drop);
-        if (dropped.Count > 0 && indexes.Length == 0)
+        if (writesState)
         {
-            state.Delete(keys.Derived);
+            drops ??= new IndexDrops(state);
+            foreach (string index in defined)
+            {
+                drops.FinishBeforeDefinition(keys, index);
+            }
+
+            foreach (string index in dropped)
+            {
+                drops.Step(keys, index, isLastIndex: indexes.Length == 0);
+            }
         }
 
         RecordEntries entries = new(keys, indexes, state);
@@ -65,16 +73,20 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
 
     /// <summary>Returns the indexes that the map has after the command.</summary>
     private IndexState[] ReadIndexes() =>
-        writesState ? IndexState.ReadAll(keys, state.Keys(keys.IndexStates)) : state.Indexes.Of(keys.Name);
+        writesState ? IndexState.ReadAll(keys, state.Keys(keys.IndexStates), state.Meter) : state.Indexes.Of(keys.Name);
 
-    /// <summary>
-    /// Deletes the states, entries and pending marks of an index. The records' lists still name its entries, which does
-    /// no harm because each entry is looked up.
-    /// </summary>
-    private void Drop(string index)
+    /// <summary>Notes whether a written key defines an index, drops it, or continues its drop.</summary>
+    private void NoteState(ReadOnlyMemory<byte> key)
     {
-        state.Delete(KeyRange.Prefix(keys.State(index, "")));
-        state.Delete(keys.Entries(index));
-        state.Delete(keys.Pending(index));
+        (string index, string fact) = keys.ReadState(key.Span);
+        bool exists = state.TryGetHead(key, out KeyHead head);
+        if (exists && fact == "" && head.Version == 1)
+        {
+            defined.Add(index);
+        }
+        else if (!exists && fact is "" or MapKeys.Dropping && !state.TryGetHead(keys.Definition(index), out _))
+        {
+            dropped.Add(index);
+        }
     }
 }

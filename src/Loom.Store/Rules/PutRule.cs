@@ -42,7 +42,7 @@ internal static class PutRule
     /// exists until an entry ends it.
     /// </summary>
     public static LoomErrorCode CheckLease(PutOperation put, LeaseTable leases) =>
-        put.Lease != LeaseId.None && !leases.TryFind(put.Lease.Number, out _) ? LoomErrorCode.LeaseNotFound : 0;
+        put.Lease != LeaseId.None && !leases.TryFindUsable(put.Lease.Number, out _) ? LoomErrorCode.LeaseNotFound : 0;
 
     /// <summary>
     /// Returns KeyNotFound if the put wants to keep the value or the lease of a key that does not exist, and otherwise
@@ -69,7 +69,7 @@ internal static class PutRule
         }
 
         bool keeps = put.KeepValue || put.KeepLease;
-        KeyValue? previous = put.ReadsRecord || (put.IncludePrevious && wantsResult) ? state.Find(put.Key, 0) : null;
+        KeyValue? previous = ReadPrevious(put, state, wantsResult);
         if (keeps && previous is null)
         {
             return LoomErrorCode.KeyNotFound;
@@ -99,6 +99,19 @@ internal static class PutRule
             ? new PutResult { Revision = new Revision(revision), Previous = put.IncludePrevious ? previous : null }
             : null;
         return 0;
+    }
+
+    /// <summary>Reads the pair that a put replaces, if its outcome or its response needs that.</summary>
+    private static KeyValue? ReadPrevious(PutOperation put, StagedView state, bool wantsResult)
+    {
+        if (put.ReadsRecord)
+        {
+            return state.Find(put.Key, 0);
+        }
+
+        return put.IncludePrevious && state.Responses.Previous(KeyRange.Single(put.Key), wantsResult) is [{ } pair]
+            ? pair
+            : null;
     }
 
     /// <summary>

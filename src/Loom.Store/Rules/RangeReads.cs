@@ -95,7 +95,7 @@ internal static class RangeReads
         where TState : IReadState
     {
         state.Hold(query.Range, query.Revision.Number, limit, ChosenBytes);
-        Chooser walk = new(new(32), query.KeysOnly, limit, query.MinModRevision.Number);
+        Chooser<TState> walk = new(new(32), query.KeysOnly, limit, query.MinModRevision.Number, state);
         state.Visit(query.Range, query.Revision.Number, ref walk);
         if (walk.LacksNumbers)
         {
@@ -210,7 +210,14 @@ internal static class RangeReads
         }
     }
 
-    private struct Chooser(List<ChosenKey> chosen, bool isKeysOnly, long limit, long lowestRevision) : IKeyVisitor
+    private struct Chooser<TState>(
+        List<ChosenKey> chosen,
+        bool isKeysOnly,
+        long limit,
+        long lowestRevision,
+        TState state
+    ) : IKeyVisitor
+        where TState : IReadState
     {
         public readonly List<ChosenKey> Chosen => chosen;
 
@@ -227,7 +234,10 @@ internal static class RangeReads
             }
 
             LacksNumbers |= !head.IsKnown;
-            chosen.Add(new ChosenKey(head, ResponsePage.KeyIfAll(isKeysOnly, key, head)));
+            byte[]? copy = ResponsePage.KeyIfAll(isKeysOnly, key, head);
+            state.Hold(copy?.Length ?? 0);
+            state.Meter?.Charge(WorkMeter.KeyBytes);
+            chosen.Add(new ChosenKey(head, copy));
             return limit <= 0 || chosen.Count < limit;
         }
     }

@@ -27,7 +27,7 @@ internal static class RangeWeight
             isChosen && query.Limit > 0 && query.SortTarget != SortTarget.Value
                 ? Math.Min(query.Limit, scale.Keys) * scale.Largest
                 : scale.Bytes;
-        return Math.Min(cut, scale.Bytes) + (isChosen ? scale.Keys * RangeReads.ChosenBytes : 0);
+        return Math.Min(cut, scale.Bytes) + (isChosen ? (scale.Keys * RangeReads.ChosenBytes) + scale.CopiedBytes : 0);
     }
 
     /// <summary>
@@ -51,6 +51,9 @@ internal static class RangeWeight
     {
         public long Bytes { get; private set; }
 
+        /// <summary>The bytes of the keys that a sort or a filter copies, in a query for keys only.</summary>
+        public long CopiedBytes { get; private set; }
+
         public long Largest { get; private set; }
 
         public long Keys { get; private set; }
@@ -65,6 +68,7 @@ internal static class RangeWeight
                     : ResponseBound.GuessedBytes
                 );
             Bytes += bytes;
+            CopiedBytes += isKeysOnly ? key.Length : 0;
             Largest = Math.Max(Largest, bytes);
             return ++Keys != limit;
         }

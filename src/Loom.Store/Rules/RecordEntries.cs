@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
@@ -49,6 +50,7 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         byte[] listPrefix = keys.ListPrefix(id.Span);
         byte[]? oldList = state.FirstKeyBefore(KeyRange.Prefix(listPrefix));
         IndexList had = oldList is null ? default : IndexList.Read(oldList.AsMemory(listPrefix.Length)) ?? default;
+        ChargeSearches(had);
         listParts.Clear();
         foreach (IndexState index in indexes)
         {
@@ -96,8 +98,13 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         return 0;
     }
 
+    /// <summary>Charges the search for each index of the map in a record's list, which is linear.</summary>
+    private void ChargeSearches(in IndexList list) =>
+        state.Meter.Charge((long)indexes.Length * list.Count * WorkMeter.VisitBytes);
+
     private LoomErrorCode Admit(IndexedValues put)
     {
+        ChargeSearches(put.Indexes);
         int known = 0;
         foreach (IndexState index in indexes)
         {
@@ -134,6 +141,7 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     )
     {
         byte[] mark = [.. index.PendingPrefix, .. id.Span];
+        state.Meter.Charge(mark.Length);
         ReadOnlyMemory<byte> next = default;
         if (put is { } brought && !brought.Indexes.TryFind(index.IdBytes, out next))
         {
@@ -237,8 +245,9 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     /// </summary>
     private bool IsTaken(NewUniqueValue wanted)
     {
-        string name = IndexDefinition.NameOf(wanted.Index.Id);
-        foreach (IndexState index in indexes.Where(one => one.IsUnique && IndexDefinition.NameOf(one.Id) == name))
+        string name = wanted.Index.Name;
+        state.Meter.Charge((long)indexes.Length * (WorkMeter.VisitBytes + name.Length));
+        foreach (IndexState index in indexes.Where(one => one.IsUnique && one.Name == name))
         {
             byte[] own = keys.Entry(index.Id, wanted.Value.Span, wanted.Id.Span);
             if (

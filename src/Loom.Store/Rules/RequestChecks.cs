@@ -73,8 +73,7 @@ internal static class RequestChecks
     /// </summary>
     private static bool WritesKeyTwice(Transaction transaction) =>
         transaction.IsGroup
-            ? Enumerable
-                .Range(0, transaction.Success.Count)
-                .Any(i => DuplicateKeys.Has(TransactionGroup.At(transaction, i)))
+            ? DuplicateKeys.Has(new Transaction([], [], transaction.Failure))
+                || transaction.Success.Any(static one => DuplicateKeys.Has(((NestedOperation)one).Transaction))
             : DuplicateKeys.Has(transaction);
 }

@@ -33,6 +33,9 @@ internal sealed class ResponsePage(bool isKeysOnly)
     private long held;
     private long passing;
 
+    // The known size of the records that are read only for their lease.
+    private long discarded;
+
     public int Count => known is null ? places.Count : known.Count;
 
     /// <summary>
@@ -52,6 +55,7 @@ internal sealed class ResponsePage(bool isKeysOnly)
         else if (key is null)
         {
             passing += head.Mark.Bytes > 0 ? head.Mark.Bytes : UnknownBytes;
+            discarded += head.Mark.Bytes;
             (unsized ??= []).Add(Count);
             known?.Add(null);
             places.Add(head.At);
@@ -90,6 +94,9 @@ internal sealed class ResponsePage(bool isKeysOnly)
         where TState : IReadState
     {
         state.Hold((ResponseBound.PairBytes * Count) + held);
+
+        // A replica that builds no response reads no record, and must still count the same work.
+        state.Meter?.Charge(discarded);
         int first = pairs.Count;
         pairs.EnsureCapacity(first + Count);
         if (known is null)
@@ -120,6 +127,8 @@ internal sealed class ResponsePage(bool isKeysOnly)
         places.Clear();
         known?.Clear();
         unsized = null;
-        held = passing = 0;
+        held = 0;
+        passing = 0;
+        discarded = 0;
     }
 }

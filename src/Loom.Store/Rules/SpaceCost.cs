@@ -9,11 +9,12 @@ namespace Loom.Store.Rules;
 /// </summary>
 /// <remarks>
 /// A command that costs 0 is admitted even when space has run out (rule S6). That includes a delete: it adds a
-/// tombstone, but it is the way to get space back.
+/// tombstone, but it is the way to get space back. Index entries are not counted here, because apply measures them
+/// (<see cref="WorkBudget.MaxStateBytes"/>).
 /// </remarks>
 internal static class SpaceCost
 {
-    private const int PutOverheadBytes = 256;
+    public const int PutOverheadBytes = 256;
     private const int LeaseBytes = 64;
 
     public static long Of(Command command) =>
@@ -37,18 +38,7 @@ internal static class SpaceCost
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    private static long Of(PutOperation put) => PutOverheadBytes + put.Key.Length + put.Value.Length + OfEntries(put);
-
-    /// <summary>
-    /// Returns the cost of a put's index entries. Each indexed value may become an entry, and is stored once more in
-    /// the record's list of entries.
-    /// </summary>
-    private static long OfEntries(PutOperation put) =>
-        put.IndexedValues.IsEmpty
-            ? 0
-            : (2L * put.IndexedValues.Length)
-                + ((IndexedValues.Read(put.IndexedValues)?.Indexes.ValueCount ?? 0) + 1L)
-                    * (PutOverheadBytes + put.Key.Length);
+    private static long Of(PutOperation put) => PutOverheadBytes + put.Key.Length + put.Value.Length;
 
     // etcd ignores nested transactions here, so their puts get past a full store. We count them.
     private static long Of(Transaction transaction) => Math.Max(Of(transaction.Success), Of(transaction.Failure));

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
@@ -9,8 +10,9 @@ namespace Loom.Store.Rules;
 /// staged so far. Only the applier's thread uses it.
 /// </summary>
 /// <remarks>
-/// Reads of the newest state see the staged changes, so a later operation of a transaction sees the earlier ones. Reads
-/// of an old revision never see them.
+/// Reads see the staged changes, so a later operation of a transaction sees the earlier ones. Each read is charged to
+/// the <see cref="Meter"/>. A charge depends only on live keys and their sizes, which all replicas have alike, and never
+/// on the shape of the index or on a cache (rule S12).
 /// </remarks>
 /// <param name="index">The key index.</param>
 /// <param name="records">The records of the keys.</param>
@@ -20,6 +22,22 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     private Dictionary<ReadOnlyMemory<byte>, IndexedValues>? indexedValues;
 
     public WriteBatch Batch { get; } = new();
+
+    /// <summary>
+    /// The meter that reads are charged to. It is the command's own, except while <see cref="Responses"/> reads what
+    /// only this replica returns.
+    /// </summary>
+    public WorkMeter Meter
+    {
+        get => field ??= Batch.Meter;
+        set;
+    }
+
+    /// <summary>Reads the ranges and the previous values that the entry returns to its caller.</summary>
+    public WriteResponses Responses => field ??= new(this);
+
+    /// <summary>The size of the state before the entry, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
+    public long StateBytes { get; set; }
 
     /// <summary>The entry's puts that have brought values for indexes, in their order.</summary>
     public List<PutOperation> IndexedPuts { get; } = [];
@@ -87,6 +105,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
 
     public bool TryGetHead(ReadOnlyMemory<byte> key, out KeyHead head)
     {
+        Meter.Charge(WorkMeter.KeyBytes + key.Length);
         if (Batch.TryFind(key, out Change change))
         {
             head = change.ToHead();
@@ -104,23 +123,27 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     public bool TryGetHeadToPut(ReadOnlyMemory<byte> key, out KeyHead head) =>
         Batch.Deletes ? TryGetHead(key, out head) : index.TryGetNewest(key.Span, out head) && !head.IsDeleted;
 
+    /// <summary>
+    /// Returns the state before the entry, for a read of an old revision. It publishes the index, because the read must
+    /// see what earlier entries of the same batch have installed. Other readers still cannot see that, because the
+    /// published revision is lower.
+    /// </summary>
+    public ReadView History()
+    {
+        index.Publish();
+        return new ReadView(index, records, Batch.BeginRevision, CompactRevision);
+    }
+
     public KeyValue? Find(ReadOnlyMemory<byte> key, long revision)
     {
-        if (revision > 0)
+        Debug.Assert(revision <= 0, "old revisions are read through History");
+        if (!TryGetHead(key, out KeyHead head))
         {
-            return index.TryFind(key.Span, revision, out RecordKey record)
-                ? RecordReads.Read(records, record, key.Span)
-                : null;
+            return null;
         }
 
-        if (Batch.TryFind(key, out Change change))
-        {
-            return change.IsTombstone ? null : change.ToPair();
-        }
-
-        return index.TryGetNewest(key.Span, out KeyHead head) && !head.IsDeleted
-            ? RecordReads.Read(records, head.At, key.Span)
-            : null;
+        Meter.Charge(WorkMeter.RecordBytes + head.Mark.Bytes);
+        return IsStaged(head.At) ? Batch.Changes[head.At.Sub].ToPair() : RecordReads.Read(records, head.At, key.Span);
     }
 
     /// <inheritdoc/>
@@ -136,44 +159,60 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
 
     public long Count(KeyRange range, long revision)
     {
-        if (revision > 0 || Batch.Changes.Count == 0)
+        Debug.Assert(revision <= 0, "old revisions are read through History");
+
+        // The index counts a range by searching both of its ends. The staged changes correct that count.
+        Meter.ChargeSeek(range);
+        Meter.ChargeSeek(range);
+        if (range.IsSingle)
         {
-            ShowHistory(revision);
-            return ReadView.Count(index, range, revision > 0 ? revision : long.MaxValue);
+            return TryGetHead(range.Start, out _) ? 1 : 0;
         }
 
-        Counter<EveryKey> all = new(default);
-        VisitAll(range, 0, ref all, isDescending: false);
-        KeysSeen += all.Keys;
-        return all.Keys;
+        long count = ReadView.Count(index, range, long.MaxValue);
+        foreach (Change change in StagedIn(range))
+        {
+            bool wasLive = index.TryGetNewest(change.Key.Span, out KeyHead head) && !head.IsDeleted;
+            count += (change.IsTombstone ? 0 : 1) - (wasLive ? 1 : 0);
+        }
+
+        return count;
     }
 
-    /// <summary>
-    /// Does nothing. The responses of an entry are already bounded by <see cref="RequestWork"/>, whose limits are the
-    /// same on every member.
-    /// </summary>
-    public void Hold(long bytes) { }
+    public void Hold(long bytes) => Meter.Charge(bytes);
 
-    public void Hold(KeyRange range, long revision, long limit, long bytesOfEach) { }
+    public void Hold(KeyRange range, long revision, long limit, long bytesOfEach)
+    {
+        long keys = Count(range, revision);
+        Hold((limit > 0 ? Math.Min(limit, keys) : keys) * bytesOfEach);
+    }
 
     public void Visit<TVisitor>(KeyRange range, long revision, ref TVisitor visitor, bool isDescending = false)
         where TVisitor : struct, IKeyVisitor
     {
-        Counter<TVisitor> counter = new(visitor);
-        VisitAll(range, revision, ref counter, isDescending);
-        visitor = counter.Visitor;
-        KeysSeen += counter.Keys;
+        Debug.Assert(revision <= 0, "old revisions are read through History");
+        Meter.ChargeSeek(range);
+        MeteredVisitor<TVisitor> metered = new(visitor, Meter);
+        VisitAll(range, ref metered, isDescending);
+        visitor = metered.Visitor;
+        KeysSeen += metered.Keys;
     }
 
-    private void VisitAll<TVisitor>(KeyRange range, long revision, ref TVisitor visitor, bool isDescending)
+    private List<Change> StagedIn(KeyRange range)
+    {
+        List<Change> changes = Batch.Find(range);
+        foreach (Change change in changes)
+        {
+            Meter.Charge(WorkMeter.RecordBytes + change.Key.Length);
+        }
+
+        return changes;
+    }
+
+    private void VisitAll<TVisitor>(KeyRange range, ref TVisitor visitor, bool isDescending)
         where TVisitor : struct, IKeyVisitor
     {
-        if (revision > 0)
-        {
-            ShowHistory(revision);
-            ReadView.Visit(index, range, revision, ref visitor, isDescending);
-        }
-        else if (range.IsSingle)
+        if (range.IsSingle)
         {
             if (TryGetHead(range.Start, out KeyHead head))
             {
@@ -183,14 +222,14 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         else if (!range.IsEmpty())
         {
             ReadOnlySpan<byte> end = range.IsOpenEnded() ? default : range.End.Span;
-            List<Change> changes = Batch.Find(range);
+            List<Change> changes = StagedIn(range);
             if (changes.Count == 0)
             {
                 index.Visit(range.Start.Span, end, long.MaxValue, ref visitor, isDescending);
                 return;
             }
 
-            Merger<TVisitor> merger = new(
+            StagedMerge<TVisitor> merger = new(
                 isDescending ? [.. Enumerable.Reverse(changes)] : changes,
                 isDescending,
                 visitor
@@ -228,6 +267,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
                 RecordReads.ReadMany(records, places[..count], pairs);
             }
 
+            Meter.ChargeReads(pairs, count);
             places = places[count..];
         }
     }
@@ -272,7 +312,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     public List<ReadOnlyMemory<byte>> Keys(KeyRange range, int limit = int.MaxValue)
     {
         List<ReadOnlyMemory<byte>> keys = [];
-        KeyCollector collector = new(keys, limit);
+        KeyCollector collector = new(keys, limit, Meter);
         Visit(range, 0, ref collector);
         return keys;
     }
@@ -283,8 +323,8 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     public List<ReadOnlyMemory<byte>> KeysBefore(KeyRange range)
     {
         List<ReadOnlyMemory<byte>> keys = [];
-        KeyCollector collector = new(keys, int.MaxValue);
-        ReadView.Visit(index, range, long.MaxValue, ref collector);
+        KeyCollector collector = new(keys, int.MaxValue, Meter);
+        VisitBefore(range, ref collector);
         return keys;
     }
 
@@ -295,28 +335,26 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     public byte[]? FirstKeyBefore(KeyRange range)
     {
         FirstKey first = default;
-        ReadView.Visit(index, range, long.MaxValue, ref first);
+        VisitBefore(range, ref first);
+        Meter.Charge(first.Key?.Length ?? 0);
         return first.Key;
     }
 
     private bool IsStaged(RecordKey at) => at.Main > Batch.BeginRevision;
 
-    /// <summary>
-    /// Publishes the index before a walk of an old revision, which must see the versions that earlier entries of the
-    /// same batch have installed. Readers still cannot see those, because the published revision is lower.
-    /// </summary>
-    private void ShowHistory(long revision)
+    /// <summary>Walks the keys that were live before the entry. That needs no search of the staged changes.</summary>
+    private void VisitBefore<TVisitor>(KeyRange range, ref TVisitor visitor)
+        where TVisitor : struct, IKeyVisitor
     {
-        if (revision > 0)
-        {
-            index.Publish();
-        }
+        Meter.ChargeSeek(range);
+        ReadView.Visit(index, range, long.MaxValue, ref visitor);
     }
 
-    private readonly struct KeyCollector(List<ReadOnlyMemory<byte>> keys, int limit) : IKeyVisitor
+    private readonly struct KeyCollector(List<ReadOnlyMemory<byte>> keys, int limit, WorkMeter meter) : IKeyVisitor
     {
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
+            meter.Charge(WorkMeter.KeyBytes + key.Length);
             keys.Add(key.ToArray());
             return keys.Count < limit;
         }
@@ -330,80 +368,6 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         {
             Key = key.ToArray();
             return false;
-        }
-    }
-
-    private readonly struct EveryKey : IKeyVisitor
-    {
-        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head) => true;
-    }
-
-    private struct Counter<TVisitor>(TVisitor visitor) : IKeyVisitor
-        where TVisitor : struct, IKeyVisitor
-    {
-        // This must be a field, because the visitor may be a mutable struct.
-        public TVisitor Visitor = visitor;
-
-        public long Keys { get; private set; }
-
-        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
-        {
-            Keys++;
-            return Visitor.Visit(key, head);
-        }
-    }
-
-    /// <summary>
-    /// Merges the index's walk with the staged changes of the range, both in the same order; a staged change hides the
-    /// stored version.
-    /// </summary>
-    private struct Merger<TVisitor>(List<Change> staged, bool isDescending, TVisitor visitor) : IKeyVisitor
-        where TVisitor : struct, IKeyVisitor
-    {
-        private int next;
-        private bool ended;
-
-        // This must be a field, because the visitor may be a mutable struct.
-        public TVisitor Visitor = visitor;
-
-        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
-        {
-            while (next < staged.Count)
-            {
-                int order = staged[next].Key.Span.SequenceCompareTo(key);
-                if (isDescending ? order < 0 : order > 0)
-                {
-                    break;
-                }
-
-                if (!TakeStaged())
-                {
-                    return false;
-                }
-
-                if (order == 0)
-                {
-                    return true;
-                }
-            }
-
-            ended = !Visitor.Visit(key, head);
-            return !ended;
-        }
-
-        public void Finish()
-        {
-            while (!ended && next < staged.Count)
-            {
-                _ = TakeStaged();
-            }
-        }
-
-        private bool TakeStaged()
-        {
-            Change change = staged[next++];
-            ended = !change.IsTombstone && !Visitor.Visit(change.Key.Span, change.ToHead());
-            return !ended;
         }
     }
 }

@@ -1,5 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
@@ -17,6 +19,7 @@ namespace Loom.Store.Rules;
 /// <list type="bullet">
 /// <item>A refusal is an ordinary outcome with an error code, and leaves the batch empty (decision 0030). An exception
 /// would stop the replica.</item>
+/// <item>All work is charged to a meter, and a command that exceeds its budget is refused (rule S12).</item>
 /// <item>A command adds one revision, however many keys it changes, or none if it changes no key. Only an import brings
 /// its own revisions.</item>
 /// <item>Only the replica at which the caller waits builds a full response. Whether one is wanted must not influence
@@ -33,10 +36,23 @@ internal static class StoreMachine
     /// <returns>The outcome, which is the same on every replica, and the response if one was wanted.</returns>
     public static Decision Decide(Command command, StagedView state, bool wantsResult)
     {
+        try
+        {
+            return Stage(command, state, wantsResult);
+        }
+        catch (WorkExceededException exceeded) when (exceeded.Meter == state.Batch.Meter)
+        {
+            state.Batch.Discard();
+            return Decision.Refuse(LoomErrorCode.RequestTooExpensive, state.Batch.BeginRevision);
+        }
+    }
+
+    private static Decision Stage(Command command, StagedView state, bool wantsResult)
+    {
         LoomErrorCode refusal = FindRefusal(command, state);
         Decision decision =
             refusal != 0 ? Decision.Refuse(refusal, state.Batch.BeginRevision) : RunRule(command, state, wantsResult);
-        if (decision.Outcome.Code == 0 && command is not ImportStep)
+        if (decision.Outcome.Code == 0 && command is not ControlCommand)
         {
             decision = WithIndexes(decision, command, state);
         }
@@ -109,15 +125,24 @@ internal static class StoreMachine
 
     /// <summary>
     /// Stages the index entries that follow from the command's writes, in the same revision. That may still refuse the
-    /// whole command, for example for a duplicate in a unique index (rule X6).
+    /// whole command, for example for a duplicate in a unique index (rule X6). If the entries do not fit into the
+    /// store, the outcome has their size.
     /// </summary>
     private static Decision WithIndexes(Decision decision, Command command, StagedView state)
     {
         long before = state.Revision;
-        LoomErrorCode refusal = IndexRule.Complete(state, mayRefuse: command is not ControlCommand);
+        int own = state.Batch.Changes.Count;
+        LoomErrorCode refusal = IndexRule.Complete(state, mayRefuse: true);
         if (refusal != 0)
         {
             return Decision.Refuse(refusal, state.Batch.BeginRevision);
+        }
+
+        // A delete must pass in a full store, although the drop of an index may put a key.
+        long added = BytesPut(state.Batch.Span[own..]);
+        if (added > 0 && state.StateBytes + added > command.Budget.MaxStateBytes && SpaceCost.Of(command) > 0)
+        {
+            return new Decision(new Outcome((int)LoomErrorCode.NoSpace, 0, state.Batch.BeginRevision, added), null);
         }
 
         if (state.Revision == before)
@@ -134,5 +159,17 @@ internal static class StoreMachine
         }
 
         return new Decision(decision.Outcome with { Revision = state.Revision }, result);
+    }
+
+    /// <summary>Returns by how much the puts among these changes grow the state.</summary>
+    private static long BytesPut(ReadOnlySpan<Change> changes)
+    {
+        long bytes = 0;
+        foreach (ref readonly Change change in changes)
+        {
+            bytes += change.IsTombstone ? 0 : WorkBudget.StateBytes(1, RecordCodec.Size(change));
+        }
+
+        return bytes;
     }
 }

@@ -201,7 +201,9 @@ internal static class TransactionRule
                     result = deleted;
                     break;
                 case RangeOperation range:
-                    result = wantsResult ? RangeRule.Run(range.Query, reads) : null;
+                    result = writes is null
+                        ? RangeRule.Run(range.Query, reads)
+                        : writes.Responses.Range(range.Query, wantsResult);
                     break;
                 case NestedOperation nested:
                     bool held = path[at];

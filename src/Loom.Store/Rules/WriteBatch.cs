@@ -31,6 +31,9 @@ internal sealed class WriteBatch
     private int sorted;
     private long? importedRevision;
 
+    /// <summary>Counts the work of the command, alike on every replica (rule S12).</summary>
+    public WorkMeter Meter { get; } = new();
+
     /// <summary>The store's revision before the entry.</summary>
     public long BeginRevision { get; private set; }
 
@@ -117,10 +120,17 @@ internal sealed class WriteBatch
         }
     }
 
-    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long create, long version, long lease) =>
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long create, long version, long lease)
+    {
+        Meter.Charge(WorkMeter.RecordBytes + key.Length + value.Length);
         Add(new Change(NextKey(), false, key, value, create, version, lease));
+    }
 
-    public void Delete(ReadOnlyMemory<byte> key) => Add(new Change(NextKey(), true, key, default, 0, 0, 0));
+    public void Delete(ReadOnlyMemory<byte> key)
+    {
+        Meter.Charge(WorkMeter.RecordBytes + key.Length);
+        Add(new Change(NextKey(), true, key, default, 0, 0, 0));
+    }
 
     public void SetLease(in Lease lease) => leases.Add(new LeaseChange(lease, Ends: false));
 
@@ -161,7 +171,7 @@ internal sealed class WriteBatch
 
     /// <summary>
     /// Returns the newest staged change of each key in a range, in key order. Its cost depends on what it finds and not
-    /// on what is staged, because an entry may stage millions of changes and ask often.
+    /// on what is staged, because an entry may stage very many changes and ask often.
     /// </summary>
     public List<Change> Find(KeyRange range)
     {

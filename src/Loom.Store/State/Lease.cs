@@ -33,6 +33,12 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
 
     public bool EndsWithKeys => (Traits & LeaseTraits.EndsWithKeys) != 0;
 
+    /// <summary>
+    /// True if the lease was revoked or has expired, and some of its keys are still to be deleted. It is due before all
+    /// others, and can be neither renewed nor used.
+    /// </summary>
+    public bool IsEnding => Expiry == 0;
+
     public bool IsReserved => (Traits & LeaseTraits.Reserved) != 0;
 
     /// <summary>
@@ -50,6 +56,9 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
             (traits & LeaseTraits.EndsWithKeys) != 0 ? Math.Min(grantedSeconds, UnusedSeconds) : grantedSeconds;
         return new Lease(id, grantedSeconds, After(clusterTime, seconds), owner) { Traits = traits };
     }
+
+    /// <summary>Returns the lease in the state <see cref="IsEnding"/>.</summary>
+    public Lease Ending() => this with { Expiry = 0 };
 
     /// <summary>Returns the lease with its TTL restarted at this cluster time.</summary>
     public Lease Renewed(long clusterTime) => this with { Expiry = After(clusterTime, GrantedSeconds) };

@@ -107,6 +107,9 @@ internal sealed class LeaseTable : ILeaseKeys
         return found;
     }
 
+    /// <summary>Finds a lease that can be renewed and can get keys, because its end has not begun.</summary>
+    public bool TryFindUsable(long id, out Lease lease) => TryFind(id, out lease) && !lease.IsEnding;
+
     /// <summary>Returns a copy of all leases, which later changes do not affect.</summary>
     public AllLeases All() => byExpiry.All();
 

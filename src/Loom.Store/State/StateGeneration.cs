@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;
@@ -83,17 +84,19 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// The sizes for the status. The bytes in use count only what the state holds, however much of the rest has been
     /// reclaimed so far.
     /// </summary>
-    public StoreSizes Sizes =>
-        new(
-            records.SizeBytes,
-            Volatile.Read(ref bytesHeld) + (Volatile.Read(ref recordsHeld) * records.RecordOverheadBytes)
-        );
+    public StoreSizes Sizes => new(records.SizeBytes, InUseBytes);
+
+    /// <summary>The size of the data that counts against the quota.</summary>
+    public long InUseBytes => Volatile.Read(ref bytesHeld) + (Versions * records.RecordOverheadBytes);
 
     /// <summary>
     /// The number of records that compaction has not dropped: the newest version of each key, older ones, and
     /// tombstones.
     /// </summary>
     public long Versions => Volatile.Read(ref recordsHeld);
+
+    /// <summary>The size of all versions, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
+    public long StateBytes => WorkBudget.StateBytes(Versions, Volatile.Read(ref bytesHeld));
 
     /// <summary>How many of the <see cref="Versions"/> are history.</summary>
     public long HistoryVersions => Volatile.Read(ref historyVersions);

@@ -22,6 +22,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     private long first = 1;
     private long next = 1;
     private long bytes;
+    private long stagedBytes;
     private bool keeps;
 
     /// <summary>
@@ -38,10 +39,21 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     /// </summary>
     public void Stage(ReadOnlySpan<Change> changes)
     {
-        if (!changes.IsEmpty && Keeps)
+        if (changes.IsEmpty || !Keeps)
         {
-            staged.Add(new(changes, LargestTimes * maxBytes));
+            return;
         }
+
+        // A batch of small entries may change gigabytes, which the buffer would evict at once. Watchers read what is
+        // dropped here from the history.
+        if (staged.Count == 0 || stagedBytes > LargestTimes * maxBytes)
+        {
+            staged.Clear();
+            stagedBytes = 0;
+        }
+
+        staged.Add(new(changes, LargestTimes * maxBytes));
+        stagedBytes += staged[^1].Bytes;
     }
 
     /// <summary>

@@ -48,7 +48,6 @@ internal sealed partial class EachKindTests
         ImmediateNode node = new(machine);
         Assert.That(RequestChecks.CheckForm(command), Is.Null);
         Assert.That(RequestChecks.CheckKeys(command), Is.Null);
-        Assert.That(RequestWork.Allows(command, machine.Current.View), Is.True);
         Assert.That(SpaceCost.Of(command), Is.GreaterThanOrEqualTo(0));
         Assert.That(CommandLabel.NameOf(command), Is.Not.Empty);
         Assert.That(() => CommandLabel.KeyOf(command), Throws.Nothing);

@@ -1,13 +1,9 @@
-using Loom.Store.Commands;
-using Loom.Store.Mvcc;
-using Loom.Store.Rules;
-using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Rules;
 
-/// <summary>What may not hold all writes up is refused before it is in the log.</summary>
+/// <summary>A write that would read too many values is refused.</summary>
 internal sealed class RequestWorkTests
 {
     private static readonly byte[] A = "a"u8.ToArray();
@@ -17,7 +13,7 @@ internal sealed class RequestWorkTests
     [Category(Tier.Slow)]
     public async Task More_than_64_MiB_of_values_are_not_read_in_apply()
     {
-        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await using LoomStore store = ImmediateNode.OpenStore(out _);
         byte[] value = new byte[1 << 20];
         for (int i = 0; i < 70; i++)
         {
@@ -25,19 +21,32 @@ internal sealed class RequestWorkTests
         }
 
         Revision full = store.Status.Revision;
-        long proposals = node.Proposals;
         Compare values = new(Big, CompareTarget.Value, CompareOperator.Equal, 0, value);
         Operation put = new PutOperation(A, A);
         await RefusedAsync(new([values], [put], []));
-        await RefusedAsync(new([], [put], [new RangeOperation(new RangeQuery(Big))]));
+        await RefusedAsync(new([], [put, new RangeOperation(new RangeQuery(Big))], []));
         await RefusedAsync(
             new([], [new NestedOperation(new([], [new DeleteOperation(Big) { IncludePrevious = true }], []))], [])
         );
         await RefuseAsync(async () => await store.DeleteAsync(new DeleteOperation(Big) { IncludePrevious = true }));
-        Assert.That(node.Proposals, Is.EqualTo(proposals));
+        Assert.That(store.Status.Revision, Is.EqualTo(full));
 
         await RefusedAsync(
-            new([], [put, new RangeOperation(new RangeQuery(Big) { SortTarget = SortTarget.Value, Limit = 1 })], [])
+            new(
+                [],
+                [
+                    put,
+                    new RangeOperation(
+                        new RangeQuery(Big)
+                        {
+                            SortTarget = SortTarget.Value,
+                            SortOrder = SortOrder.Ascend,
+                            Limit = 1,
+                        }
+                    ),
+                ],
+                []
+            )
         );
         Operation newest = new RangeOperation(
             new RangeQuery(Big)
@@ -47,7 +56,7 @@ internal sealed class RequestWorkTests
                 Limit = 1,
             }
         );
-        await RefusedAsync(new([], [put, newest, newest, newest, newest, newest], []));
+        await RefusedAsync(new([], [put, .. Enumerable.Repeat(newest, 70)], []));
         Assert.That(
             (
                 await store.TransactAsync(
@@ -57,7 +66,7 @@ internal sealed class RequestWorkTests
             Has.Count.EqualTo(3)
         );
 
-        // As the refusal advises: read first, and compare revisions.
+        // Revisions can be compared in place of the values.
         RangeResult first = store.Range(new RangeQuery(Big) { Limit = 1 });
         Assert.That(
             (
@@ -177,52 +186,6 @@ internal sealed class RequestWorkTests
                 )
             )
         );
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
-    public void One_delete_of_any_size_is_free_and_beside_it_a_million_keys()
-    {
-        KeyIndex index = new();
-        const int Count = 600_000;
-        for (int i = 1; i <= Count; i++)
-        {
-            index.Put(Key(i), new(i, 0), i, 1, new RecordMark(1, 50));
-        }
-
-        index.Publish();
-        ReadView state = new(index, NoRecords.Instance, Count, -1);
-        DeleteOperation delete = new(Big);
-        Compare versions = new(Big, CompareTarget.Version, CompareOperator.Greater, 0, default);
-        Assert.That(Allows([versions], delete), Is.True);
-        Assert.That(Allows([versions], delete, delete), Is.False, "the second delete looks at each key again");
-        Assert.That(Allows([versions, versions]), Is.False);
-        Assert.That(RequestWork.Allows(new DeleteCommand(delete), state), Is.True);
-
-        bool Allows(Compare[] conditions, params Operation[] operations) =>
-            RequestWork.Allows(new TransactionCommand(new Transaction(conditions, operations, [])), state);
-    }
-
-    /// <summary>
-    /// Goal: a get of a compacted revision does not hide what stands behind it. Method: the records of the old version
-    /// are gone; a nested condition would read 65 MiB before apply refuses the get.
-    /// </summary>
-    [Test]
-    public void What_is_compacted_ends_no_counting()
-    {
-        KeyIndex index = new();
-        index.Put(A, new RecordKey(1, 0), 1, 1);
-        index.Put(A, new RecordKey(2, 0), 1, 2);
-        index.Put(Key(1), new RecordKey(3, 0), 3, 1, new RecordMark(0, 65 << 20));
-        index.Publish();
-        using MemoryRecordStore none = new();
-        Operation gone = new RangeOperation(new RangeQuery(KeyRange.Prefix("a")) { Revision = new Revision(1) });
-        Operation reads = new NestedOperation(
-            new([new Compare(Big, CompareTarget.Value, CompareOperator.Equal, 0, A)], [new PutOperation(A, A)], [])
-        );
-        ReadView state = new(index, none, 3, -1);
-        Assert.That(RequestWork.Allows(new TransactionCommand(new([], [gone, reads], [])), state), Is.False);
-        Assert.That(RequestWork.Allows(new TransactionCommand(new([], [gone], [])), state), Is.True);
     }
 
     private static byte[] Key(int i) => System.Text.Encoding.UTF8.GetBytes($"big/{i:D7}");

@@ -78,7 +78,7 @@ public sealed class FirstSettingsTests
         Assert.That(
             string.Join(' ', first.Settings.Select(one => $"{one.Key}={one.Value}")),
             Is.EqualTo(
-                "autopilot-failover-delay=30s autopilot-removal-delay=24h preferred-datacenters= quota=1GiB read-lease-floor=off"
+                "autopilot-failover-delay=30s autopilot-removal-delay=24h preferred-datacenters= quota=1GiB read-lease-floor=off write-budget=64MiB"
             )
         );
     }

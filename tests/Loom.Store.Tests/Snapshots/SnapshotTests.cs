@@ -449,7 +449,7 @@ internal sealed class SnapshotTests
         TransactionCommand command = new(
             new Transaction([], [old, new NestedOperation(new Transaction([], [old], []))], [])
         );
-        Assert.That((new LocalReads(target).IsAffordable(command), replaced), Is.EqualTo((true, 1)));
+        Assert.That((new LocalReads(target).ReadBeforeProposal(command, 1 << 20) > 0, replaced), Is.EqualTo((true, 1)));
     }
 
     private LoomStateMachine Small()

@@ -98,8 +98,8 @@ internal static class KvCommands
                 await ConfirmAsync(session, delete.Range, ask);
             }
 
-            DeleteResult response = await session.Client.WriteAsync(store =>
-                store.DeleteAsync(delete, session.CancellationToken)
+            (DeleteResult response, long firstRevision) = await session.Client.WriteAsync(store =>
+                RangeDelete.RunAsync(store, delete, session)
             );
             if (session.Data.IsJson)
             {
@@ -119,11 +119,7 @@ internal static class KvCommands
 
             if (response.DeletedCount > 1)
             {
-                string undo = RevertCommand.LineFor(
-                    options.Words(parsed),
-                    response.Revision.Number - 1,
-                    response.Revision.Number
-                );
+                string undo = RevertCommand.LineFor(options.Words(parsed), firstRevision - 1, response.Revision.Number);
                 session.Note($"note: to undo this: {undo}{common.ConnectionWords(parsed)}");
             }
 

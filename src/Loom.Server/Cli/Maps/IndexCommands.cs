@@ -81,9 +81,15 @@ internal static class IndexCommands
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
             StoredIndex index = map.RequireIndex(await map.RequireStateAsync(), parsed.GetRequiredValue(name)).Stored;
-            DeleteResult result = await map.Session.Client.WriteAsync(store =>
-                store.DeleteAsync(KeyRange.Single(map.Keys.Definition(index.Id)), map.Token)
-            );
+            DeleteResult result = await map.Session.Client.WriteAsync(async store =>
+            {
+                DeleteResult dropped = await store.DeleteAsync(
+                    KeyRange.Single(map.Keys.Definition(index.Id)),
+                    map.Token
+                );
+                await SteppedDelete.FinishDropsAsync(store, map.Keys, map.Token);
+                return dropped;
+            });
             map.Session.Data.LineOrJson($"OK\t{result.Revision.Number}", new MapChangeOutput(result.Revision.Number));
             map.Session.Note("An application that still has this index will define it again.");
             return ExitCode.Ok;

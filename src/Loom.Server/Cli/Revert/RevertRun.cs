@@ -141,7 +141,8 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
             LastRevision = result.Revision.Number;
             return null;
         }
-        catch (LoomException refusal) when (IsOfOneWrite(refusal.Code) || (batch.Length > 1 && IsOfSize(refusal.Code)))
+        catch (LoomException refusal)
+            when (IsOfOneWrite(refusal.Code) || (batch.Length > 1 && Refusals.AsksForLess(refusal.Code)))
         {
             return refusal.Code;
         }
@@ -153,7 +154,4 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
                 or LoomErrorCode.IndexNotBuilt
                 or LoomErrorCode.OutdatedMap
                 or LoomErrorCode.LeaseNotFound;
-
-    private static bool IsOfSize(LoomErrorCode code) =>
-        code is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations or LoomErrorCode.RequestTooExpensive;
 }

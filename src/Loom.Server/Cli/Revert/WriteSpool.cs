@@ -1,4 +1,5 @@
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Rules;
 
 namespace Loom.Server.Cli.Revert;
@@ -36,7 +37,7 @@ internal sealed class WriteSpool : IDisposable
         Write(write.IndexedValues);
         writer.Write(write.Lease.Number);
         Count++;
-        AddedBytes += write.Operation is PutOperation put ? SpaceCost.Of(new PutCommand(put)) : 0;
+        AddedBytes += write.Operation is PutOperation put ? SpaceCost.Of(new PutCommand(put)) + BytesOfEntries(put) : 0;
     }
 
     public IEnumerable<RevertWrite> ReadAll()
@@ -68,5 +69,20 @@ internal sealed class WriteSpool : IDisposable
     {
         writer.Write(bytes.Length);
         writer.Write(bytes.Span);
+    }
+
+    /// <summary>
+    /// Returns the most that a put's index entries add. The store measures them for each write, but a revert must know
+    /// before its first write whether all will fit. Each value may become an entry, and is also in the record's list.
+    /// </summary>
+    private static long BytesOfEntries(PutOperation put)
+    {
+        if (put.IndexedValues.IsEmpty)
+        {
+            return 0;
+        }
+
+        long keys = 1 + (IndexedValues.Read(put.IndexedValues)?.Indexes.ValueCount ?? 0);
+        return (2L * put.IndexedValues.Length) + (keys * (SpaceCost.PutOverheadBytes + put.Key.Length));
     }
 }

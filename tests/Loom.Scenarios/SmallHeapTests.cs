@@ -1,0 +1,178 @@
+using System.Diagnostics;
+using System.Text;
+using Loom.Scenarios.Processes;
+using Loom.Store.Model;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios;
+
+/// <summary>No request ends a member that has the heap of a container of 1 GiB (rule S12).</summary>
+[NonParallelizable]
+internal sealed class SmallHeapTests
+{
+    [TestCase(false, Category = Tier.Full)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task A_full_member_is_emptied_although_it_is_killed_on_the_way(bool byCommand)
+    {
+        using ProcessCluster cluster = new(["east"]);
+        await ServeAsync(cluster);
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        LoomMap<long, long> map = client.Map<long, long>("users");
+        map.AddIndex("email", id => $"user{id}@example.com", unique: true);
+        map.AddIndex("city", id => id % 100);
+        await Assert.ThatAsync(
+            () => map.LoadAsync(Enumerable.Range(0, 5_000_000).Select(id => (long)id), id => id),
+            ErrorCode.IsThrown(LoomErrorCode.NoSpace)
+        );
+        long records = await map.All().CountAsync();
+        long keys = await CountAsync();
+        await Assert.ThatAsync(
+            () => map.All().DeleteAsync(),
+            ErrorCode.IsThrown(LoomErrorCode.RequestTooExpensive).And.Message.Contains("DeleteInStepsAsync")
+        );
+
+        Stopwatch time = Stopwatch.StartNew();
+        Task emptying = EmptyAsync();
+        foreach (double share in (double[])[0.9, 0.5, 0])
+        {
+            await cluster.UntilAsync(async () => emptying.IsFaulted || await CountAsync() <= (share * keys) + 10);
+            cluster.Members[0].Kill();
+            await cluster.ServeAsync();
+        }
+
+        await emptying;
+        Assert.That(await map.All().CountAsync(), Is.Zero);
+        await client.PutAsync("room", 1);
+        TestContext.Out.WriteLine($"{records} records deleted in {time.Elapsed.TotalSeconds:0} s, with three kills");
+
+        async Task<long> CountAsync() =>
+            (
+                await client.RangeAsync(new RangeQuery(KeyRange.All) { CountOnly = true }, ReadConsistency.Linearizable)
+            ).TotalCount;
+
+        // As the errors advise, a delete that a kill has stopped is repeated.
+        async Task EmptyAsync()
+        {
+            for (int tries = 0; !await TryEmptyAsync(); tries++)
+            {
+                Assert.That(tries, Is.LessThan(100), cluster.Outputs());
+                await cluster.WaitUntilReadyAsync();
+            }
+        }
+
+        async Task<bool> TryEmptyAsync()
+        {
+            if (byCommand)
+            {
+                return (
+                        await CommandRun.OfAsync(
+                            "del",
+                            "--prefix",
+                            "users/",
+                            "--endpoints",
+                            cluster.Members[0].ClientUrl
+                        )
+                    ).Code == 0;
+            }
+
+            try
+            {
+                await map.All().DeleteInStepsAsync();
+                return true;
+            }
+            catch (LoomException error) when (!Refusals.AsksForLess(error.Code))
+            {
+                return false;
+            }
+        }
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Puts_succeed_beside_costly_requests_and_no_member_ends()
+    {
+        using ProcessCluster cluster = Clusters.NewThree(null);
+        await ServeAsync(cluster);
+        await using LoomClient costly = Probes.ClientOf(cluster.Members[0]);
+        await using LoomClient other = Probes.ClientOf(cluster.Members[0]);
+        MapKeys wide = new("wide");
+        IEnumerable<byte[]> keys = Enumerable.Range(0, 250_000).Select(i => Encoding.UTF8.GetBytes($"k/{i}"));
+        foreach (
+            byte[][] part in keys.Concat(Enumerable.Range(0, 2000).Select(i => wide.Definition($"x{i}"))).Chunk(5000)
+        )
+        {
+            await costly.TransactAsync(
+                new Transaction([], [.. part.Select(key => new PutOperation(key, default))], [])
+            );
+        }
+
+        Compare all = new(KeyRange.Prefix("k/"), CompareTarget.Mod, CompareOperator.Greater, 0);
+        Transaction[] requests =
+        [
+            new([], [.. Enumerable.Range(0, 10).Select(LongRecord)], []),
+            new([all, all, all], [.. Enumerable.Repeat(new NestedOperation(new([], [], [])), 1000)], [])
+            {
+                IsGroup = true,
+            },
+            new([.. Enumerable.Repeat(all, 1000)], [], []),
+            new([], [new DeleteOperation(all.Range)], []),
+        ];
+        Task load = Task.WhenAll(Enumerable.Range(0, 48).Select(i => SendAsync(requests[i % requests.Length])));
+        double worst = 0;
+        while (!load.IsCompleted)
+        {
+            Stopwatch time = Stopwatch.StartNew();
+            await other.PutAsync("other", 1);
+            worst = Math.Max(worst, time.Elapsed.TotalMilliseconds);
+        }
+
+        await load;
+        await cluster.WaitUntilReadyAsync();
+        TestContext.Out.WriteLine($"the slowest put took {worst:0} ms");
+
+        // The command deletes what was too much for one write, and its undo covers all steps.
+        CommandRun delete = await CommandRun.OfAsync(
+            "del",
+            "--prefix",
+            "k/",
+            "--endpoints",
+            cluster.Members[0].ClientUrl
+        );
+        Assert.That(delete.Output.Trim(), Is.EqualTo("250000"), delete.Error);
+        Assert.That(delete.Error, Does.Contain("not atomic"));
+        string[] undo = delete.Error.Split("to undo this: loom ")[1].Trim().Split(' ');
+        CommandRun revert = await CommandRun.OfAsync(undo);
+        Assert.That(revert.Output + revert.Error, Does.Contain("250000"));
+
+        Operation LongRecord(int id) =>
+            new PutOperation(wide.Record(Encoding.UTF8.GetBytes($"{id}".PadRight(60_000, 'x'))), default)
+            {
+                IndexedValues = IndexedValues.Correction,
+            };
+
+        async Task SendAsync(Transaction request)
+        {
+            try
+            {
+                await costly.TransactAsync(request);
+                Assert.That(request.IsGroup, Is.True, "only a group can be applied in part");
+            }
+            catch (LoomException)
+            {
+                // It is refused for its cost, or has waited too long behind the others.
+            }
+        }
+    }
+
+    private static Task<ProcessCluster> ServeAsync(ProcessCluster cluster)
+    {
+        foreach (MemberProcess member in cluster.Members)
+        {
+            member.Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "30000000" };
+        }
+
+        return cluster.ServeAsync();
+    }
+}
