@@ -23,7 +23,7 @@ internal sealed class IdBlocks
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, Block> blocks = [];
-    private readonly KeyedLock reservations = new();
+    private readonly KeyedLock reservations = new(TypedErrors.NoTurn, TypedErrors.QueueFull);
 
     public static Task<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
         OfUsers.Of(store).TakeOrReserveAsync(store, key, size, ct);

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Records;
+using Loom.Store.Model;
 
 namespace Loom.Store.Replica;
 
@@ -18,7 +18,7 @@ namespace Loom.Store.Replica;
 )]
 internal sealed class LargeWrites(TimeSpan timeout)
 {
-    private readonly KeyedLock users = new();
+    private readonly KeyedLock users = new(static _ => Busy(), static (_, _) => Busy());
     private readonly SemaphoreSlim replica = new(1);
 
     /// <summary>Waits until a large write may be sent. Dispose of the result when that write has ended.</summary>
@@ -28,15 +28,7 @@ internal sealed class LargeWrites(TimeSpan timeout)
     public async ValueTask<IDisposable> EnterAsync(string? user, CancellationToken cancellationToken)
     {
         string queue = user ?? "";
-        try
-        {
-            await users.EnterAsync(queue, timeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (LoomException full) when (full.Code == LoomErrorCode.Overloaded)
-        {
-            throw Busy();
-        }
-
+        await users.EnterAsync(queue, timeout, cancellationToken).ConfigureAwait(false);
         try
         {
             bool hasEntered = await replica.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -165,7 +166,7 @@ internal sealed class UpdateTests
     [Test]
     public async Task The_queue_of_a_key_is_bounded_keeps_its_order_and_forgets_those_who_left()
     {
-        KeyedLock turns = new();
+        KeyedLock turns = new(TypedErrors.NoTurn, TypedErrors.QueueFull);
         TimeSpan patient = TimeSpan.FromHours(1);
         using CancellationTokenSource cancel = new();
         await turns.EnterAsync("a", patient, default);

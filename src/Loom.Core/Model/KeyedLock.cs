@@ -1,10 +1,12 @@
-namespace Loom.Store.Records;
+namespace Loom.Store.Model;
 
 /// <summary>
-/// An asynchronous lock for each key. It lets one caller reserve a block of ids while the other callers wait for that
-/// block.
+/// An asynchronous lock for each key. For example, it lets one caller reserve a block of ids while the other callers
+/// wait for that block.
 /// </summary>
-internal sealed class KeyedLock
+/// <param name="timedOut">Creates the error for a caller that has waited too long for a key.</param>
+/// <param name="queueFull">Creates the error for a caller that finds this many others waiting for a key.</param>
+internal sealed class KeyedLock(Func<string, LoomException> timedOut, Func<string, int, LoomException> queueFull)
 {
     public const int MaxCallers = 10_000;
 
@@ -36,7 +38,7 @@ internal sealed class KeyedLock
             entered = await line.Turn.WaitAsync(timeout, ct).ConfigureAwait(false);
             if (!entered)
             {
-                throw TypedErrors.NoTurn(key);
+                throw timedOut(key);
             }
         }
         finally
@@ -62,7 +64,7 @@ internal sealed class KeyedLock
 
             if (line.Callers == MaxCallers)
             {
-                throw TypedErrors.QueueFull(key, MaxCallers);
+                throw queueFull(key, MaxCallers);
             }
 
             line.Callers++;
