@@ -162,10 +162,9 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
 
     private async ValueTask<WriteResponse> TransactAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
     {
-        Transaction transaction = WithIndexedValues(TransactionOf(write.Txn, isWrite: true), write) with
+        Transaction transaction = WithIndexedValues(TransactionOf(write.Txn, isWrite: true, write.Turn), write) with
         {
             IsGroup = write.IsGroup,
-            Turn = TurnOf(write.Turn),
         };
         if (write.Adds)
         {
@@ -274,8 +273,8 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
     /// or a read-only one as a write. etcd's limit on the number of operations does not apply here, because the store
     /// checks its own.
     /// </summary>
-    private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite) =>
-        RequestTranslation.Txn(request, int.MaxValue, isLoomClient: true) is var transaction
+    private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite, Turn? turn = null) =>
+        RequestTranslation.Txn(request, int.MaxValue, isLoomClient: true) with { Turn = TurnOf(turn) } is var transaction
         && transaction.IsReadOnly != isWrite
             ? transaction
             : throw Invalid("A transaction that can write must come as a write, and any other as a read");
