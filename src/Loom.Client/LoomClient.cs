@@ -138,11 +138,7 @@ public sealed class LoomClient : ILoomStore
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
         ThrowIf(OperationChecks.Check(put));
-        StoreWrite write = new()
-        {
-            Put = ClientTranslation.Request(put),
-            IndexedValues = { ClientTranslation.IndexedValuesOf([put]) },
-        };
+        StoreWrite write = OperationRequests.Write(put);
         WriteResponse response = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Put, new Revision(response.Revision), response.Deduplicated);
     }
@@ -153,7 +149,7 @@ public sealed class LoomClient : ILoomStore
         ArgumentNullException.ThrowIfNull(delete);
         TransactionReads.ThrowIfInside(this);
         ThrowIf(OperationChecks.Check(delete));
-        StoreWrite write = new() { Delete = ClientTranslation.Request(delete), MaxBytes = delete.MaxBytes };
+        StoreWrite write = OperationRequests.Write(delete, delete.MaxBytes);
         WriteResponse response = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Delete, new Revision(response.Revision), response.Deduplicated);
     }
@@ -175,21 +171,15 @@ public sealed class LoomClient : ILoomStore
         if (!transaction.IsReadOnly)
         {
             TransactionReads.ThrowIfInside(this);
-            StoreWrite write = new()
-            {
-                Txn = ClientTranslation.Request(transaction),
-                MaxBytes = transaction.MaxBytes,
-                Adds = transaction.Success is [PutOperation { Adds: true }],
-                IsGroup = transaction.IsGroup,
-                Turn = ClientTranslation.Request(transaction.Turn),
-                IndexedValues = { ClientTranslation.IndexedValuesOf(transaction.Puts()) },
-            };
+            StoreWrite write = OperationRequests.Write(new NestedOperation(transaction), transaction.MaxBytes);
             WriteResponse written = await calls
                 .WriteAsync(write, cancellationToken, transaction.History)
                 .ConfigureAwait(false);
             return ClientTranslation.Result(written.Txn, new Revision(written.Revision), written.Deduplicated) with
             {
-                Sum = written.Sum,
+                Counter = written.Counter,
+                AppliedCount = written.AppliedCount,
+                PlacesAhead = written.HasPlacesAhead ? written.PlacesAhead : null,
             };
         }
 
@@ -198,14 +188,7 @@ public sealed class LoomClient : ILoomStore
             return await running.TransactAsync(this, transaction).ConfigureAwait(false);
         }
 
-        ReadRequest read = new()
-        {
-            Txn = ClientTranslation.Request(transaction),
-            MaxBytes = transaction.MaxBytes,
-            SkipsCount = !transaction
-                .Success.Concat(transaction.Failure)
-                .Any(static one => one is RangeOperation { Query.CountsRest: true }),
-        };
+        ReadRequest read = OperationRequests.Read(new NestedOperation(transaction), transaction.MaxBytes);
         ReadResponse response = await calls
             .ReadAsync(
                 read,
@@ -242,12 +225,7 @@ public sealed class LoomClient : ILoomStore
             return await running.RangeAsync(this, query).ConfigureAwait(false);
         }
 
-        ReadRequest read = new()
-        {
-            Range = ClientTranslation.Request(query),
-            MaxBytes = query.MaxBytes,
-            SkipsCount = query.SkipsCount,
-        };
+        ReadRequest read = OperationRequests.Read(new RangeOperation(query), query.MaxBytes);
         ReadResponse response = await calls.ReadAsync(read, consistency, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Range, new Revision(response.Revision));
     }

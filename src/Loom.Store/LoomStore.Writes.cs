@@ -91,7 +91,8 @@ public sealed partial class LoomStore
             {
                 Revision = new Revision(response.Outcome.Revision),
                 Succeeded = response.Outcome.Branch == 1,
-                Sum = response.Outcome.Extra,
+                Counter = transaction.IsGroup ? 0 : response.Outcome.Extra,
+                AppliedCount = transaction.IsGroup ? (int)response.Outcome.Extra : 0,
                 WasConfirmedByRetry = true,
             };
     }

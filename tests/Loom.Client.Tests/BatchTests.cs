@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Tests.Support;
+using Loom.Client.Translation;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
@@ -219,12 +219,16 @@ internal sealed class BatchTests
     }
 
     [Test]
-    public async Task A_server_refuses_a_batch_with_too_many_calls_or_a_write_without_a_session()
+    public async Task A_server_refuses_a_batch_with_too_many_calls_or_bytes_or_a_write_without_a_session()
     {
         BatchItem read = new() { Read = new() };
+        BatchItem large = new()
+        {
+            Read = OperationRequests.Read(new RangeOperation(KeyRange.Single(new byte[40_000]))),
+        };
         BatchItem plain = new()
         {
-            Write = new() { Write = new() { Put = new() { Key = ByteString.CopyFrom(Key(0)) } } },
+            Write = new() { Write = OperationRequests.Write(new PutOperation(Key(0), default)) },
         };
 
         foreach (
@@ -232,6 +236,7 @@ internal sealed class BatchTests
                 [
                     [.. Enumerable.Repeat(read, 65)],
                     [read, plain],
+                    [large, large],
                 ]
         )
         {
@@ -255,7 +260,7 @@ internal sealed class BatchTests
             }
         );
         await node.Store.PutAsync(Key(0), new byte[30_000]);
-        BatchItem read = new() { Read = new() { Range = new() { Key = ByteString.CopyFrom(Key(0)) } } };
+        BatchItem read = new() { Read = OperationRequests.Read(new RangeOperation(KeyRange.Single(Key(0)))) };
 
         List<BatchResult> results = await SendAsync(new(node.Channel), [.. Enumerable.Repeat(read, 64)]);
 

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos;
 using Loom.Client.Tests.Support;
+using Loom.Client.Translation;
 using Loom.Raft.Sessions;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
@@ -213,7 +214,7 @@ internal sealed class SessionTests : IDisposable
             Secret = Secret,
             Sequence = sequence,
             Floor = sequence,
-            Write = new() { Put = new() { Key = ByteString.CopyFrom(key) } },
+            Write = OperationRequests.Write(new PutOperation(key, default)),
         };
 
     private async Task<long> VersionAsync() => (await server.Store.GetAsync(key))!.Version;

@@ -159,7 +159,7 @@ internal sealed class JobQuotaTests
         foreach (Func<Task> enqueue in refused)
         {
             LoomException refusal = (await Assert.CatchAsync<LoomException>(() => enqueue()))!;
-            Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.NoSpace));
+            Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.BacklogFull));
         }
 
         await using ManualWorker worker = jobs.OpenManualWorker();
@@ -237,7 +237,7 @@ internal sealed class JobQuotaTests
             {
                 await write(count);
             }
-            catch (LoomException exception) when (exception.Code == LoomErrorCode.NoSpace)
+            catch (LoomException exception) when (exception.Code is LoomErrorCode.NoSpace or LoomErrorCode.BacklogFull)
             {
                 return count;
             }

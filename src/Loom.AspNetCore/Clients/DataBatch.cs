@@ -73,14 +73,21 @@ internal sealed class DataBatch(
 
     private static void Check(BatchRequest request)
     {
+        if (request.HasUnknownFields)
+        {
+            throw DataDecoding.UnknownField();
+        }
+
         if (
             request.Calls.Count > BatchFormat.MaxCalls
             || !request.Calls.All(static call => call is { Read: not null } or { Write.Session: not 0 })
+            || request.Calls.Sum(static call => (call.Read?.Operation ?? call.Write.Write?.Operation)?.Length)
+                > BatchFormat.MaxBytes
         )
         {
             throw new LoomException(
                 LoomErrorCode.InvalidRequest,
-                $"A batch may have {BatchFormat.MaxCalls} calls, each a read or a write in a session. Nothing was applied. Send the calls alone."
+                $"A batch may have {BatchFormat.MaxCalls} calls of {BatchFormat.MaxBytes} bytes in all, each a read or a write in a session. Nothing was applied. Send the calls alone."
             );
         }
     }

@@ -21,11 +21,16 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
 
     public async Task<ReadResponse> ReadAsync(ILoomReplica caller, ReadRequest request, ServerCallContext context)
     {
+        if (request.HasUnknownFields)
+        {
+            throw DataDecoding.UnknownField();
+        }
+
         ReadConsistency consistency = ConsistencyOf(request);
         await caller.ReachAsync(new Revision(request.MinRevision), context.CancellationToken);
-        if (request.Range is { } range)
+        Operation? operation = request.Operation.IsEmpty ? null : DataDecoding.Decode(request.Operation);
+        if (operation is RangeOperation { Query: var query })
         {
-            RangeQuery query = RequestTranslation.Range(range) with { SkipsCount = request.SkipsCount };
             RangeResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
                 caller.RangeAsync(query with { MaxBytes = bytes }, consistency, CancellationToken.None)
             );
@@ -34,10 +39,8 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             return response;
         }
 
-        if (request.Txn is { } txn)
+        if (operation is NestedOperation { Transaction: { IsReadOnly: true } transaction })
         {
-            Transaction transaction = TransactionOf(txn, isWrite: false);
-            transaction = request.SkipsCount ? WithoutCounts(transaction) : transaction;
             TransactionResult read = await WithinBudgetAsync<TransactionResult>(
                 context,
                 request.MaxBytes,
@@ -47,7 +50,16 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                         caller.TransactAsync(transaction with { MaxBytes = bytes }, consistency, CancellationToken.None)
                     )
             );
-            return new ReadResponse { Revision = read.Revision.Number, Txn = ResponseTranslation.Txn(txn, read, null) };
+            return new ReadResponse
+            {
+                Revision = read.Revision.Number,
+                Txn = ResponseTranslation.Txn(read, header: null),
+            };
+        }
+
+        if (operation is not null)
+        {
+            throw DataDecoding.Invalid("An operation that can write must come as a write.");
         }
 
         if (consistency.IsLinearizable)
@@ -65,6 +77,11 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
     /// </summary>
     public async Task<WriteResponse> WriteAsync(ILoomReplica caller, WriteRequest request, ServerCallContext context)
     {
+        if (request.HasUnknownFields)
+        {
+            throw DataDecoding.UnknownField();
+        }
+
         if (request is { Session: 0, Secret.IsEmpty: true })
         {
             return await ApplyAsync(caller, request.Write ?? new StoreWrite(), context);
@@ -99,26 +116,27 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
     {
         switch (write.WriteCase)
         {
-            case StoreWrite.WriteOneofCase.Put:
-                Transaction alone = WithIndexedValues(new([], [RequestTranslation.Put(write.Put)], []), write);
-                PutResult put = await caller.PutAsync(alone.Puts()[0], CancellationToken.None);
-                Wire.KeyValue? previous = put.Previous is null ? null : ResponseTranslation.Pair(put.Previous);
-                return new()
+            case StoreWrite.WriteOneofCase.Operation:
+                return DataDecoding.Decode(write.Operation) switch
                 {
-                    Revision = put.Revision.Number,
-                    Deduplicated = put.WasConfirmedByRetry,
-                    Put = new() { PrevKv = previous },
+                    PutOperation put => ResponseTo(await caller.PutAsync(put, CancellationToken.None)),
+                    DeleteOperation delete => await DeleteAsync(caller, delete, write.MaxBytes, context),
+                    NestedOperation { Transaction: { IsReadOnly: false } transaction } => await TransactAsync(
+                        caller,
+                        transaction,
+                        write.MaxBytes,
+                        context
+                    ),
+                    _ => throw DataDecoding.Invalid("A write must be a put, a delete or a transaction that can write."),
                 };
-            case StoreWrite.WriteOneofCase.Delete:
-                return await DeleteAsync(caller, write, context);
-            case StoreWrite.WriteOneofCase.Txn:
-                return await TransactAsync(caller, write, context);
+            case StoreWrite.WriteOneofCase.Grant when (write.LeaseTraits & ~(int)LeaseTraits.All) != 0:
+                throw DataDecoding.UnknownField();
             case StoreWrite.WriteOneofCase.Grant when write.Grant.ID != 0:
                 TimeSpan time = TimeSpan.FromSeconds(Math.Clamp(write.Grant.TTL, 0, MostSeconds));
                 LeaseGrant lease = await caller.Leases.GrantAsync(
                     time,
                     new LeaseId(write.Grant.ID),
-                    (LeaseTraits)write.LeaseTraits & LeaseTraits.All,
+                    (LeaseTraits)write.LeaseTraits,
                     CancellationToken.None
                 );
                 return new() { Revision = lease.Revision.Number, GrantedSeconds = (long)lease.TimeToLive.TotalSeconds };
@@ -138,14 +156,26 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                 );
                 return new() { Revision = now.Number };
             default:
-                throw Invalid("The request has no write that this server knows, or a grant without an id");
+                throw DataDecoding.Invalid("The request has no write, or a grant without an id.");
         }
     }
 
-    private async ValueTask<WriteResponse> DeleteAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
+    private static WriteResponse ResponseTo(PutResult put) =>
+        new()
+        {
+            Revision = put.Revision.Number,
+            Deduplicated = put.WasConfirmedByRetry,
+            Put = new() { PrevKv = put.Previous is null ? null : ResponseTranslation.Pair(put.Previous) },
+        };
+
+    private async ValueTask<WriteResponse> DeleteAsync(
+        ILoomStore caller,
+        DeleteOperation delete,
+        long maxBytes,
+        ServerCallContext context
+    )
     {
-        DeleteOperation delete = RequestTranslation.Delete(write.Delete);
-        DeleteResult result = await WithinBudgetAsync<DeleteResult>(context, write.MaxBytes, isWrite: true, bytes =>
+        DeleteResult result = await WithinBudgetAsync<DeleteResult>(context, maxBytes, isWrite: true, bytes =>
             new(caller.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None))
         );
         return new WriteResponse
@@ -160,48 +190,31 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         };
     }
 
-    private async ValueTask<WriteResponse> TransactAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
+    private async ValueTask<WriteResponse> TransactAsync(
+        ILoomStore caller,
+        Transaction transaction,
+        long maxBytes,
+        ServerCallContext context
+    )
     {
-        Transaction transaction = WithIndexedValues(TransactionOf(write.Txn, isWrite: true, write.Turn), write) with
-        {
-            IsGroup = write.IsGroup,
-        };
-        if (write.Adds)
-        {
-            transaction = transaction.Success is [PutOperation put]
-                ? transaction with
-                {
-                    Success = [put with { Adds = true }],
-                }
-                : throw Invalid("A transaction that adds must have one put");
-        }
-
-        TransactionResult result = await WithinBudgetAsync<TransactionResult>(
-            context,
-            write.MaxBytes,
-            isWrite: true,
-            bytes => new(caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None))
+        TransactionResult result = await WithinBudgetAsync<TransactionResult>(context, maxBytes, isWrite: true, bytes =>
+            new(caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None))
         );
-        return new WriteResponse
+        WriteResponse response = new()
         {
             Revision = result.Revision.Number,
             Deduplicated = result.WasConfirmedByRetry,
-            Sum = result.Sum,
-            Txn =
-                result.WasConfirmedByRetry || (write.IsGroup && result.Succeeded)
-                    ? new() { Succeeded = result.Succeeded }
-                    : ResponseTranslation.Txn(write.Txn, result, null),
+            Counter = result.Counter,
+            AppliedCount = result.AppliedCount,
+            Txn = ResponseTranslation.Txn(result, header: null),
         };
-    }
+        if (result.PlacesAhead is { } ahead)
+        {
+            response.PlacesAhead = ahead;
+        }
 
-    private static TurnRequest? TurnOf(Turn? turn) =>
-        turn is null
-            ? null
-            : new(
-                turn.Ticket,
-                (TurnStep)turn.Step,
-                [.. turn.Keys.Select(one => new KeyRange(one.Key.Memory, one.RangeEnd.Memory))]
-            );
+        return response;
+    }
 
     /// <summary>
     /// Calls <paramref name="run"/> with a small limit in bytes for its response. If the response is larger, it waits
@@ -245,40 +258,6 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         }
     }
 
-    private static Transaction WithoutCounts(Transaction reads)
-    {
-        return reads with { Success = [.. reads.Success.Select(Skip)], Failure = [.. reads.Failure.Select(Skip)] };
-
-        static Operation Skip(Operation read) =>
-            read is RangeOperation { Query.CountsRest: true } range
-                ? new RangeOperation(range.Query with { SkipsCount = true })
-                : read;
-    }
-
-    private static Transaction WithIndexedValues(Transaction transaction, StoreWrite write)
-    {
-        if (write.IndexedValues.Count == 0)
-        {
-            return transaction;
-        }
-
-        int next = 0;
-        return transaction.Puts().Count == write.IndexedValues.Count
-            ? transaction.WithPuts(put => put with { IndexedValues = write.IndexedValues[next++].Memory })
-            : throw Invalid("A write must have indexed values for each of its puts, or for none");
-    }
-
-    /// <summary>
-    /// Converts a request into a transaction. It throws if the client has sent a transaction that can write as a read,
-    /// or a read-only one as a write. etcd's limit on the number of operations does not apply here, because the store
-    /// checks its own.
-    /// </summary>
-    private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite, Turn? turn = null) =>
-        RequestTranslation.Txn(request, int.MaxValue, isLoomClient: true) with { Turn = TurnOf(turn) } is var transaction
-        && transaction.IsReadOnly != isWrite
-            ? transaction
-            : throw Invalid("A transaction that can write must come as a write, and any other as a read");
-
     private static ReadConsistency ConsistencyOf(ReadRequest request) =>
         request.Freshness switch
         {
@@ -287,7 +266,8 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             Freshness.Bounded
                 when request.MaxAgeMicroseconds is >= 0 and <= long.MaxValue / TimeSpan.TicksPerMicrosecond =>
                 ReadConsistency.Bounded(TimeSpan.FromMicroseconds(request.MaxAgeMicroseconds)),
-            _ => throw Invalid("The read has no freshness that this server knows"),
+            Freshness.Bounded => throw DataDecoding.Invalid("The max age of the read is out of range."),
+            _ => throw DataDecoding.UnknownField(),
         };
 
     /// <summary>
@@ -314,7 +294,4 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         ];
         return ReadConsistency.Linearizable with { Scope = ranges };
     }
-
-    private static LoomException Invalid(string why) =>
-        new(LoomErrorCode.InvalidRequest, $"{why}. Nothing was applied.");
 }

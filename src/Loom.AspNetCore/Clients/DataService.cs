@@ -39,6 +39,7 @@ internal sealed class DataService(
             Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
             Ready = health.Refusal is null,
             ElectionTimeoutMs = (uint)electionTimeout.TotalMilliseconds,
+            FeatureLevel = FeatureLevel.Newest,
             Members =
             {
                 from member in status.Configuration.Members

@@ -21,6 +21,11 @@ internal static class DataWatch
         CancellationToken ending
     )
     {
+        if (request.HasUnknownFields || !request.Filters.All(Enum.IsDefined))
+        {
+            throw DataDecoding.UnknownField();
+        }
+
         await using LoomWatchStream watches = caller.OpenWatches();
         watches.Add(0, WatchTranslation.Query(request));
         long told = request.StartRevision - 1;

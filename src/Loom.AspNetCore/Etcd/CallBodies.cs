@@ -55,8 +55,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
             return next(context);
         }
 
-        RequestBudget room = shape.IsOfLoomClient ? budget.ForLoomClient() : budget;
-        MeasuredRequests requests = new(context.Request.BodyReader, shape, room.Of(context), limits.BodyTimeout);
+        MeasuredRequests requests = new(context.Request.BodyReader, shape, budget.Of(context), limits.BodyTimeout);
         context.Features.Set<IRequestBodyPipeFeature>(requests);
         PacedResponse response = new(
             context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),

@@ -184,7 +184,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
 
             // Only a transaction has good reasons for many fields, so only it gets etcd's error for too many
             // operations.
-            throw shape.Type == Loom.Client.Protos.Etcd.TxnRequest.Descriptor || shape.IsOfLoomClient
+            throw shape.Type == Loom.Client.Protos.Etcd.TxnRequest.Descriptor
                 ? EtcdError.Refused(LoomErrorCode.TooManyOperations)
                 : new RpcException(
                     new Status(

@@ -17,12 +17,6 @@ internal sealed class MessageShape(MessageDescriptor type)
 
     public MessageDescriptor Type { get; } = type;
 
-    /// <summary>
-    /// Whether this message type is the read or the write request of Loom.Client, which may hold a large transaction.
-    /// </summary>
-    public bool IsOfLoomClient =>
-        Type == Client.Protos.WriteRequest.Descriptor || Type == Client.Protos.ReadRequest.Descriptor;
-
     public static MessageShape Of(MessageDescriptor type) => Of(type, []);
 
     /// <summary>

@@ -1,5 +1,3 @@
-using Loom.Store.Model;
-
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
@@ -39,12 +37,6 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     private const int PartsPerOperation = 32;
 
     /// <summary>
-    /// How many protobuf fields a request of Loom.Client may have for each operation. A put with its lease and its
-    /// indexed values has six fields, and a condition has five.
-    /// </summary>
-    private const int PartsPerLoomOperation = 8;
-
-    /// <summary>
     /// The divisor that gives the memory for all requests together: they get a sixteenth of the process's memory, but
     /// always room for four of the largest requests.
     /// </summary>
@@ -71,18 +63,6 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     /// and on its number of fields or JSON values.
     /// </summary>
     public RequestBudget With(int jsonBytes, int parts) => new(jsonBytes, parts, budget);
-
-    /// <summary>
-    /// Returns an instance that shares this memory budget, but allows more fields in a request, because the
-    /// transactions of Loom.Client are not bound by etcd's limit on operations. A server with little memory allows only
-    /// as many fields as one connection has room for.
-    /// </summary>
-    public RequestBudget ForLoomClient()
-    {
-        long fitting = (budget.Share - maxJsonBytes - MemoryBudget.FreeBytes) / BytesPerPart;
-        long wanted = (long)OperationLimits.MaxOperations * PartsPerLoomOperation;
-        return With(maxJsonBytes, (int)Math.Max(maxParts, Math.Min(fitting, wanted)));
-    }
 
     /// <summary>
     /// Returns a view of the same budget for one call, whose memory counts towards the share of its connection.

@@ -16,12 +16,6 @@ namespace Loom.Client.Calls;
 /// <param name="login">The headers with the credentials that all its calls share.</param>
 internal sealed class CallBatch(ServerConnection server, ClientHistory history, Metadata login)
 {
-    /// <summary>
-    /// The max size of all requests in a batch together. It is far below the smallest message limit that a server can
-    /// have.
-    /// </summary>
-    public const int MaxBytes = 64 << 10;
-
     private readonly Lock gate = new();
     private readonly List<BatchedCall> calls = [];
     private int bytes;
@@ -37,7 +31,7 @@ internal sealed class CallBatch(ServerConnection server, ClientHistory history, 
     {
         lock (gate)
         {
-            if (isClosed || calls.Count == BatchFormat.MaxCalls || bytes + size > MaxBytes)
+            if (isClosed || calls.Count == BatchFormat.MaxCalls || bytes + size > BatchFormat.MaxBytes)
             {
                 return null;
             }

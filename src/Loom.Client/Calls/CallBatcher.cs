@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Wire = Loom.Client.Protos.Etcd;
+using Loom.Client.Translation;
 
 namespace Loom.Client.Calls;
 
@@ -16,7 +16,7 @@ namespace Loom.Client.Calls;
 /// CPU is scarce.</remarks>
 internal sealed class CallBatcher
 {
-    private const int MaxCallBytes = CallBatch.MaxBytes / 4;
+    private const int MaxCallBytes = BatchFormat.MaxBytes / 4;
 
     private readonly Lock gate = new();
 
@@ -86,20 +86,10 @@ internal sealed class CallBatcher
     private static BatchItem? ItemOf(IMessage? request) =>
         request switch
         {
-            ReadRequest { Txn: null, Range: null or { RangeEnd.IsEmpty: true } } read => new() { Read = read },
-            WriteRequest { Session: not 0 } write when !ReturnsValues(write.Write) => new() { Write = write },
+            ReadRequest { MayReturnMany: false } read => new() { Read = read },
+            WriteRequest { Session: not 0, Write.ReturnsValues: false } write => new() { Write = write },
             _ => null,
         };
-
-    private static bool ReturnsValues(StoreWrite write) =>
-        write is { Put.PrevKv: true } or { Delete.PrevKv: true } || (write.Txn is { } txn && ReturnsValues(txn));
-
-    private static bool ReturnsValues(Wire.TxnRequest txn) =>
-        txn.Success.Any(ReturnsValues) || txn.Failure.Any(ReturnsValues);
-
-    private static bool ReturnsValues(Wire.RequestOp operation) =>
-        operation is { RequestRange: not null } or { RequestPut.PrevKv: true } or { RequestDeleteRange.PrevKv: true }
-        || (operation.RequestTxn is { } nested && ReturnsValues(nested));
 
     private void ScheduleSend(Route route, CallBatch batch) => Schedule(() => Send(route, batch));
 

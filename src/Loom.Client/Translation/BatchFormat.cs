@@ -6,13 +6,19 @@ using Loom.Client.Protos;
 namespace Loom.Client.Translation;
 
 /// <summary>
-/// The limit and the error format of a batch, on which a client and its server agree. A batch is one request that
+/// The limits and the error format of a batch, on which a client and its server agree. A batch is one request that
 /// carries several calls.
 /// </summary>
 internal static class BatchFormat
 {
     /// <summary>The max number of calls in a batch. A server refuses a batch with more.</summary>
     public const int MaxCalls = 64;
+
+    /// <summary>
+    /// The max size of all calls in a batch. A server refuses a batch whose operations are larger, because it decodes
+    /// them all at once.
+    /// </summary>
+    public const int MaxBytes = 64 << 10;
 
     /// <summary>
     /// Packs the error of one call, so that the client can treat it as that of a call that was sent alone.

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Locks;
@@ -35,17 +36,20 @@ internal sealed class Fence(FencingToken token)
     /// Returns the transaction with conditions added, so that it writes only while the lock is still held.
     /// </summary>
     public Transaction Around(Transaction transaction) =>
-        new(
-            [Stands, .. transaction.Compares],
-            transaction.Success,
-            IsMoreThanReads(transaction.Failure)
+        transaction with
+        {
+            Compares = [Stands, .. transaction.Compares],
+            Failure = IsMoreThanReads(transaction.Failure)
                 ? [new NestedOperation(new Transaction([Stands], transaction.Failure, []))]
                 :
                 [
                     new RangeOperation(new RangeQuery(KeyRange.Single(token.Key)) { KeysOnly = true }),
                     .. transaction.Failure,
-                ]
-        );
+                ],
+
+            // The token of a job may have come from another process, so only its key shows that it is a worker's.
+            BacklogRole = Backlog.HasKey(token.Key.Span) ? BacklogRole.Worker : transaction.BacklogRole,
+        };
 
     /// <summary>
     /// Checks the response to a fenced transaction, and removes what the fence has added to it. Do not call it for a

@@ -116,13 +116,7 @@ public sealed class FencedStore : ILoomKeys
             ThrowIfInTransaction();
         }
 
-        Transaction fenced = fence.Around(transaction) with
-        {
-            MaxBytes = transaction.MaxBytes,
-            History = transaction.History,
-            IsGroup = transaction.IsGroup,
-            Turn = transaction.Turn,
-        };
+        Transaction fenced = fence.Around(transaction);
         TransactionResult result = await SendAsync(fenced, readOnlyConsistency, cancellationToken)
             .ConfigureAwait(false);
         if (result is { Succeeded: false, WasConfirmedByRetry: true })

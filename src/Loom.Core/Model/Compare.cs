@@ -7,12 +7,6 @@ namespace Loom.LowLevel;
 /// </summary>
 public sealed record Compare
 {
-    /// <summary>
-    /// The target that compares how many keys a range has. etcd has no such condition. With it, a commit notices that a
-    /// key of a range was deleted, without a condition for each key (rule X1).
-    /// </summary>
-    internal const CompareTarget CountTarget = (CompareTarget)100;
-
     /// <summary>Creates a condition on a number, or on a value.</summary>
     public Compare(
         KeyRange range,

@@ -20,4 +20,10 @@ public enum CompareTarget
 
     /// <summary>The id of the key's lease, or 0 if it has none.</summary>
     Lease = 4,
+
+    /// <summary>
+    /// The number of keys in the range. With it, a transaction notices that a key of a range was deleted, without a
+    /// condition for each key. etcd has no such condition.
+    /// </summary>
+    Count = 5,
 }

@@ -309,6 +309,12 @@ internal static class ErrorTable
             "The backup holds no key, so a restore would give an empty store. Its cluster had lost its data, or had none.",
             "If the cluster should have keys, choose another backup: loom backup list shows the cluster and the keys of each."
         ),
+        new(
+            LoomErrorCode.BacklogFull,
+            "backlog full",
+            "The store is nearly full. New jobs may fill only four fifths of the quota, and the steps of jobs nine tenths, because finishing a job needs space too.",
+            "Let the workers finish queued work, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+        ),
     ];
 
     private static readonly Dictionary<LoomErrorCode, LoomError> ByCode = All.ToDictionary(error => error.Code);

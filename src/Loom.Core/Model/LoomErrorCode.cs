@@ -252,4 +252,9 @@ public enum LoomErrorCode
 
     /// <summary>A backup has failed its test, because it holds no key. It is not damaged.</summary>
     EmptyBackup = 1150,
+
+    /// <summary>
+    /// The store is too full for new jobs, because the rest of its quota is kept for running ones. Nothing was applied.
+    /// </summary>
+    BacklogFull = 1151,
 }

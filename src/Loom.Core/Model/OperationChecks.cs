@@ -27,10 +27,15 @@ internal static class OperationChecks
         LoomErrorCode.InvalidRequest,
         "a request for a turn needs a known step, 20,000 keys at most, and no operations unless it uses the turn"
     );
+    private static readonly RequestError UnknownCondition = new(
+        LoomErrorCode.FeatureNotSupported,
+        "a condition has a target or an operator that this version does not know. Build it with Conditions"
+    );
     private static readonly RequestError InvalidSort = new(LoomErrorCode.InvalidSort);
 
     public static RequestError? Check(RangeQuery query) =>
-        CheckKey(query.Range.Start) ?? (query.SortTarget > SortTarget.Value ? InvalidSort : null);
+        CheckKey(query.Range.Start)
+        ?? (query.SortTarget > SortTarget.Value || query.SortOrder > SortOrder.Descend ? InvalidSort : null);
 
     public static RequestError? Check(PutOperation put)
     {
@@ -68,6 +73,16 @@ internal static class OperationChecks
         int room = OperationLimits.MaxOperations;
         return CheckOperations(transaction, OperationLimits.MaxNesting, ref room);
     }
+
+    // An unknown condition must not reach the log, where each member would take it for a newer version's and stop.
+    private static RequestError? Check(Compare compare) =>
+        compare
+            is {
+                Target: >= CompareTarget.Version and <= CompareTarget.Count,
+                Operator: >= CompareOperator.Equal and <= CompareOperator.NotEqual
+            }
+            ? CheckKey(compare.Range.Start)
+            : UnknownCondition;
 
     private static bool HasIndexedValues(PutOperation put) =>
         MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record && IndexedValues.Read(put.IndexedValues) is not null;
@@ -110,7 +125,7 @@ internal static class OperationChecks
 
         foreach (Compare compare in transaction.Compares.Each())
         {
-            if (CheckKey(compare.Range.Start) is { } error)
+            if (Check(compare) is { } error)
             {
                 return error;
             }

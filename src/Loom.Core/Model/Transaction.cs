@@ -53,6 +53,12 @@ public sealed record Transaction
     /// </summary>
     internal TurnRequest? Turn { get; init; }
 
+    /// <summary>
+    /// Whether the transaction adds or finishes jobs, which decides how much of the quota it may fill (rule J5). It
+    /// overrides the roles of nested transactions.
+    /// </summary>
+    internal BacklogRole BacklogRole { get; init; }
+
     /// <summary>Returns the puts of both branches, nested ones too, in their order.</summary>
     internal List<PutOperation> Puts()
     {

@@ -71,10 +71,10 @@ internal static class TransactionGroup
     /// </summary>
     public static Revision[] RevisionsOf(IReadOnlyList<Transaction> transactions, TransactionResult result)
     {
-        long applied =
+        int applied =
             !result.Succeeded ? 0
             : transactions.Count == 1 ? 1
-            : result.Sum;
+            : result.AppliedCount;
         Revision[] revisions = new Revision[applied];
         long revision = result.Revision.Number;
         for (int i = revisions.Length - 1; i >= 0; i--)

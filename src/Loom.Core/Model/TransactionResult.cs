@@ -23,9 +23,17 @@ public sealed record TransactionResult : OperationResult
     public bool WasConfirmedByRetry { get; init; }
 
     /// <summary>
-    /// A number that, unlike <see cref="Results"/>, survives a retry of the transaction. It is the counter that a put
-    /// with <see cref="PutOperation.Adds"/> has written, or how many transactions of a commit group were applied, or 1
-    /// if a <c>TurnRequest</c> has taken a place among the waiting writers.
+    /// The number that a put with <see cref="PutOperation.Adds"/> has written. Unlike <see cref="Results"/>, it survives
+    /// a retry.
     /// </summary>
-    internal long Sum { get; init; }
+    internal long Counter { get; init; }
+
+    /// <summary>How many transactions of a commit group were applied. It survives a retry too.</summary>
+    internal int AppliedCount { get; init; }
+
+    /// <summary>
+    /// After a request for a turn, the number of processes for which the caller must still wait. It is 0 if the turn
+    /// has come, and null if the caller has no place in the queue.
+    /// </summary>
+    internal int? PlacesAhead { get; init; }
 }

@@ -5,12 +5,11 @@ namespace Loom.Store.Model;
 /// with a transaction. A transaction that only joins or leaves the queue has no conditions and no operations.
 /// </summary>
 /// <remarks>
-/// The result of a join has <see cref="TransactionResult.Succeeded"/> if no place is ahead of this one any more. Its
-/// <see cref="TransactionResult.Sum"/> is 1 if the place was taken, and 0 if none was needed.
+/// The response to a join or a renewal is <see cref="TransactionResult.PlacesAhead"/>.
 /// </remarks>
 /// <param name="Ticket">A random number that is the same in all steps of one turn.</param>
 /// <param name="Step">What becomes of the place.</param>
-/// <param name="Keys">For a join, the keys and ranges that other writers should leave alone during the turn.</param>
+/// <param name="Keys">The keys and ranges that other writers should leave alone during the turn.</param>
 internal sealed record TurnRequest(long Ticket, TurnStep Step, IReadOnlyList<KeyRange> Keys)
 {
     /// <summary>
@@ -33,5 +32,6 @@ internal sealed record TurnRequest(long Ticket, TurnStep Step, IReadOnlyList<Key
 
     public const int MaxKeys = 20_000;
 
-    public bool IsJoin => Step is TurnStep.JoinIfContended or TurnStep.Join;
+    /// <summary>Whether the request takes or renews a place, and then waits for the turn.</summary>
+    public bool WantsPlace => Step is TurnStep.JoinIfContended or TurnStep.Join or TurnStep.Renew;
 }

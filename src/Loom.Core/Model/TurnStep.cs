@@ -12,18 +12,18 @@ internal enum TurnStep
     /// </summary>
     JoinIfContended = 1,
 
-    /// <summary>
-    /// Joins the queue of processes that wait to write the keys, or keeps this process's place in it for another
-    /// second.
-    /// </summary>
+    /// <summary>Takes the last place in the queue. An earlier place with the same ticket ends.</summary>
     Join = 2,
+
+    /// <summary>Keeps this process's place for another second. It takes no new place if that one has ended.</summary>
+    Renew = 3,
 
     /// <summary>
     /// The transaction is the write for which the process has queued. If it succeeds, the process leaves the queue of
     /// writers.
     /// </summary>
-    Use = 3,
+    Use = 4,
 
     /// <summary>Leaves the queue of processes that wait to write the keys, without a write.</summary>
-    Leave = 4,
+    Leave = 5,
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
@@ -41,7 +42,8 @@ internal sealed class GroupTurn : IDisposable
 
     /// <summary>
     /// Joins the cluster's queue of processes that want to write these keys, and waits until no other process is ahead.
-    /// If this commit group has a place in that queue already, it keeps that place.
+    /// If this commit group has a place in that queue already, it keeps that place. <see cref="TurnWait"/> bounds the
+    /// wait.
     /// </summary>
     /// <param name="store">The store to which the requests go. The rights of its user decide for which keys the place
     /// can hold other writers back.</param>
@@ -58,20 +60,20 @@ internal sealed class GroupTurn : IDisposable
 
         Place own = place ?? new Place(store, LeaseIds.Draw());
         own.Keys = keys;
-        TurnStep step = insists || IsQueued ? TurnStep.Join : TurnStep.JoinIfContended;
-        TransactionResult? result = await own.SendAsync(step).ConfigureAwait(false);
-        // A sum of 0 means that no other process waits for these keys, so no place was taken.
-        if (result is { Sum: 0 })
+        TurnStep join = insists ? TurnStep.Join : TurnStep.JoinIfContended;
+        TurnWait wait = new(IsQueued ? TurnStep.Renew : join, Environment.TickCount64);
+        TransactionResult? result;
+        do
         {
-            return;
-        }
+            result = await own.SendAsync(wait.Step).ConfigureAwait(false);
+        } while (result is not null && wait.Continues(result.PlacesAhead, Environment.TickCount64) && isWanted());
 
-        while (result is { Succeeded: false } && isWanted())
+        // A request that has failed may still have taken a place, so the commit must end that place too.
+        if (result is { PlacesAhead: null })
         {
-            result = await own.SendAsync(TurnStep.Join).ConfigureAwait(false);
+            place = null;
         }
-
-        if (!IsQueued)
+        else if (!IsQueued)
         {
             own.Began = Stopwatch.GetTimestamp();
             place = own;
@@ -105,7 +107,7 @@ internal sealed class GroupTurn : IDisposable
                 return;
             }
 
-            await own.SendAsync(TurnStep.Join).ConfigureAwait(false);
+            await own.SendAsync(TurnStep.Renew).ConfigureAwait(false);
         }
     }
 

@@ -143,7 +143,7 @@ internal static class PlainRecords
         );
         try
         {
-            return (await writer.Keys.TransactAsync(add, ct).ConfigureAwait(false)).Sum;
+            return (await writer.Keys.TransactAsync(add, ct).ConfigureAwait(false)).Counter;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)
         {

@@ -119,7 +119,7 @@ internal sealed class ReadSet
             conditions.Add(new Compare(copy, CompareTarget.Mod, CompareOperator.Less, revision + 1));
             if (count > 0)
             {
-                conditions.Add(new Compare(copy, Compare.CountTarget, CompareOperator.Equal, count));
+                conditions.Add(new Compare(copy, CompareTarget.Count, CompareOperator.Equal, count));
             }
         }
 

@@ -37,7 +37,7 @@ public sealed partial class JobQueue
         ArgumentNullException.ThrowIfNull(transaction);
         transaction.LacksDate |= LacksDateFor(options);
         NewJob job = Prepare(payload, options);
-        Operation mark = JobWrites.MarkAsEnqueue(Keys, job.Id);
+        Operation mark = JobWrites.EnqueueMark;
         if (!job.HasOwnId || options!.SkipIfExists)
         {
             Transaction add = job.HasOwnId ? JobWrites.AddIfFree(Keys, job) : new([], [mark, .. AddOf(job, null)], []);
@@ -215,7 +215,7 @@ public sealed partial class JobQueue
     private List<Operation> AddOf(NewJob job, StoredJob? old) => JobWrites.Add(Keys, job, old, job.Record.CreatedAt);
 
     private List<Operation>? ReplaceOf(NewJob job, StoredJob? old) =>
-        old is { Record.AwaitsUndo: true } ? null : [JobWrites.MarkAsEnqueue(Keys, job.Id), .. AddOf(job, old)];
+        old is { Record.AwaitsUndo: true } ? null : [JobWrites.EnqueueMark, .. AddOf(job, old)];
 
     /// <summary>
     /// Adds a job unless its id is taken, and returns whether it was added. Concurrent enqueues are normally batched.

@@ -229,7 +229,7 @@ public sealed partial class JobQueue
     /// </summary>
     private List<Operation> RestartOf(StoredJob ended, JobRecord record, ReadOnlyMemory<byte> payload)
     {
-        List<Operation> writes = [JobWrites.MarkAsEnqueue(Keys, ended.Id), .. MoveOf(ended, record)!];
+        List<Operation> writes = [JobWrites.EnqueueMark, .. MoveOf(ended, record)!];
         if (record.HasPayload)
         {
             writes.Add(Keys.DataOf(record).Put(JobWrites.Payload, payload));

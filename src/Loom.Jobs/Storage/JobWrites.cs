@@ -125,21 +125,21 @@ internal static class JobWrites
     /// </summary>
     public static Transaction AddIfFree(JobKeys keys, NewJob job)
     {
-        List<Compare> isFree = [Backlog.IsNewWork(keys.Ready[job.Id])];
+        List<Compare> isFree = [Missing(keys.Ready[job.Id])];
         if (job.HasOwnId)
         {
             isFree.AddRange(keys.FoldersOf(job.Id).Where(one => one != keys.Ready).Select(one => Missing(one[job.Id])));
         }
 
-        return new(isFree, Add(keys, job, null, job.Record.CreatedAt), []);
+        return new(isFree, Add(keys, job, null, job.Record.CreatedAt), []) { BacklogRole = BacklogRole.NewWork };
     }
 
     /// <summary>
-    /// Returns an operation that changes nothing, but marks its transaction as new work. An enqueue that has no
-    /// condition of its own needs it, so that a replica can refuse the enqueue when the store is nearly full (rule J5).
+    /// An operation that changes nothing, but marks its transaction as new work. An enqueue that is only a list of
+    /// writes needs it, so that a replica can refuse the enqueue when the store is nearly full (rule J5).
     /// </summary>
-    public static Operation MarkAsEnqueue(JobKeys keys, string id) =>
-        new NestedOperation(new([Backlog.IsNewWork(keys.Ready[id])], [], []));
+    public static Operation EnqueueMark { get; } =
+        new NestedOperation(new([], [], []) { BacklogRole = BacklogRole.NewWork });
 
     /// <summary>
     /// Returns the record with which an ended job is retried. A job whose steps were undone starts from the top,

@@ -61,7 +61,7 @@ internal static class GroupApplication
             {
                 Revision = new Revision(revision),
                 Succeeded = true,
-                Sum = applied,
+                AppliedCount = applied,
             }
             : null;
         return whole;

@@ -222,7 +222,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
             Audit?.Write();
             Publish();
-            Turns.Publish();
+            Turns.Publish(entries[^1].ClusterTime);
             Tokens.Advance(entries[^1].ClusterTime);
             Trimming.Advance();
             Trimming.Step(TrimPerBatch);
@@ -240,9 +240,12 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
                 && TransactionGroup.IsWellFormed(group.Transaction)
                     ? GroupApplication.Run(entries[i], group, applied.Revision, Apply)
                     : Apply(entries[i], commands[i]);
-            if (commands[i] is TransactionCommand { Transaction.Turn: { } turn } queued)
+            if (
+                commands[i] is TransactionCommand { Transaction.Turn: { } turn } queued
+                && results[i].Outcome is { Code: 0, Branch: 1 }
+            )
             {
-                StageTurn(turn, queued.Caller, results[i].Outcome);
+                StageTurn(turn, queued.Caller, entries[i].ClusterTime);
             }
         }
 
@@ -263,10 +266,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         return result;
     }
 
-    private void StageTurn(TurnRequest turn, Caller? caller, in Outcome outcome)
+    private void StageTurn(TurnRequest turn, Caller? caller, long clusterTime)
     {
         AuthState auth = applied.Generation.Auth.State;
-        Turns.Stage(turn, outcome is { Code: 0, Branch: 1 }, range => Authorization.MayWrite(caller, auth, range));
+        Turns.Stage(turn, clusterTime, range => Authorization.MayWrite(caller, auth, range));
     }
 
     public void ObserveMembers(long index, long clusterTime, Configuration members)
@@ -465,6 +468,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private void Hold(AppliedState next)
     {
         Volatile.Write(ref applied, next);
+        Turns.Clear();
         Trimming.Replace(Current);
         Waiters.Release(Revision);
         Watches.Replace(Current);

@@ -8,8 +8,11 @@ namespace Loom.Store.Apply;
 /// always has the newer value, and the transactions of a far one always conflict.
 /// </summary>
 /// <remarks>
-/// <para>Each member builds the queue from the requests in the log, so all see the same order. The queue is not part of
-/// the replicated state, and no outcome depends on it, so it may read this member's clock.</para>
+/// <para>Two processes must never each see the other ahead, or both would wait. So places stand in the order of their
+/// joins in the log, and expire by the cluster time of entries. A renewal never adds or moves a place. The queue is in
+/// no snapshot, so a replica that has just started may lack a place, but it cannot have another order.</para>
+/// <para>Cluster time stands still while no entry comes. So callers also stop waiting for a place that has been silent
+/// for its lifetime, by this replica's own clock. That can cost a conflict, but never makes a caller wait.</para>
 /// <para>Only the applier changes the queue. Any thread may query it and wait.</para>
 /// </remarks>
 internal sealed class TurnQueue
@@ -20,14 +23,9 @@ internal sealed class TurnQueue
     /// </summary>
     public const int MaxPlaces = 256;
 
-    private const int MaxEnded = 4096;
+    private const long LifetimeNanoseconds = TurnRequest.LifetimeMilliseconds * 1_000_000L;
 
-    private readonly List<(TurnRequest Request, TurnKeys? Keys)> staged = [];
-
-    // The tickets of recently ended turns. A join that renews a place may reach the log after its turn has ended, and
-    // must not take a new place then.
-    private readonly HashSet<long> ended = [];
-    private readonly Queue<long> endedInOrder = new();
+    private readonly List<(TurnRequest Request, TurnKeys? Keys, long ClusterTime)> staged = [];
 
     private volatile Place[] places = [];
 
@@ -38,53 +36,50 @@ internal sealed class TurnQueue
 
     /// <summary>
     /// Notes the request of a process to join or leave the queue for contended keys, or to renew its place there. The
-    /// request came with a transaction that the applier has decided, and takes effect at <see cref="Publish"/>.
+    /// request came with a transaction that has succeeded, and takes effect at <see cref="Publish"/>.
     /// </summary>
     /// <param name="request">The request to join, renew or leave.</param>
-    /// <param name="hasSucceeded">Whether the transaction was applied with its conditions holding.</param>
+    /// <param name="clusterTime">The cluster time of its entry, in nanoseconds.</param>
     /// <param name="mayWrite">Tells whether the caller may write a range. A mere reader must not be able to stall
     /// writers.</param>
-    public void Stage(TurnRequest request, bool hasSucceeded, Func<KeyRange, bool> mayWrite)
-    {
-        if (hasSucceeded)
-        {
-            staged.Add((request, request.IsJoin ? new TurnKeys(request.Keys.Where(mayWrite)) : null));
-        }
-    }
+    public void Stage(TurnRequest request, long clusterTime, Func<KeyRange, bool> mayWrite) =>
+        staged.Add((request, request.WantsPlace ? new TurnKeys(request.Keys.Where(mayWrite)) : null, clusterTime));
 
     /// <summary>
     /// Carries out the noted requests to join, renew or leave this queue, after the applier has made its batch of
     /// entries visible. A process that was let through earlier would not see the writes of the process before it.
     /// </summary>
-    public void Publish()
+    /// <param name="clusterTime">The cluster time of the batch's last entry, in nanoseconds.</param>
+    public void Publish(long clusterTime)
     {
-        if (staged.Count == 0 && !Array.Exists(places, static place => place.HasEnded))
+        if (staged.Count == 0 && places.Length == 0)
         {
             return;
         }
 
-        List<Place> next = [.. places.Where(static place => !place.HasEnded)];
-        foreach ((TurnRequest request, TurnKeys? keys) in staged)
+        List<Place> next = [.. places];
+        foreach ((TurnRequest request, TurnKeys? keys, long requestedAt) in staged)
         {
-            Place? own = next.Find(place => place.Ticket == request.Ticket);
-            if (keys is null)
-            {
-                End(request.Ticket, own);
-                next.RemoveAll(place => place == own);
-            }
-            else if (own is not null)
-            {
-                own.Renew(keys);
-            }
-            else if (!keys.IsEmpty && next.Count < MaxPlaces && !ended.Contains(request.Ticket))
-            {
-                next.Add(new Place(this, request.Ticket, keys));
-            }
+            // Places expire before each request, so that the queue does not depend on where a batch ends.
+            Expire(next, requestedAt);
+            Apply(next, request, keys, requestedAt);
         }
 
+        Expire(next, clusterTime);
         staged.Clear();
         places = [.. next];
     }
+
+    /// <summary>Ends all places, because this replica skips entries, in which they may have moved or ended.</summary>
+    public void Clear()
+    {
+        Array.ForEach(places, static place => place.End());
+        places = [];
+    }
+
+    /// <summary>Returns whether a request must go to the log. Otherwise its process needs no place.</summary>
+    public bool NeedsEntry(TurnRequest request) =>
+        request.Step != TurnStep.JoinIfContended || IsContended(request.Keys);
 
     /// <summary>
     /// Returns whether a process is in the queue for one of these keys, either waiting or already allowed to change
@@ -94,31 +89,27 @@ internal sealed class TurnQueue
     {
         Place[] all = places;
         TurnKeys? own = all.Length == 0 ? null : new(keys);
-        return Array.Exists(all, place => !place.HasEnded && place.Keys.Meets(own!));
+        return Array.Exists(all, place => place.IsAwaited && place.Keys.Meets(own!));
     }
 
     /// <summary>
-    /// Waits until the processes that have queued for conflicting keys ahead of the one with <paramref name="ticket"/>
-    /// have finished. Returns false if that process must first renew its place in the queue.
+    /// Returns for how many processes the one with <paramref name="ticket"/> must wait, or null if it has no place.
     /// </summary>
-    public async ValueTask<bool> AwaitTurnAsync(long ticket, CancellationToken cancellationToken)
+    public int? PlacesAhead(long ticket) => Ahead(ticket)?.Count;
+
+    /// <summary>
+    /// Waits until the processes that have queued for conflicting keys ahead of the one with <paramref name="ticket"/>
+    /// have finished, or until that process must renew its place. It then returns <see cref="PlacesAhead"/>.
+    /// </summary>
+    public async ValueTask<int?> AwaitTurnAsync(long ticket, CancellationToken cancellationToken)
     {
         long until = Now + TurnRequest.RenewalMilliseconds;
-        Place[] all = places;
-        int position = Array.FindIndex(all, place => place.Ticket == ticket);
-        for (int i = 0; i < position; i++)
+        foreach (Place earlier in Ahead(ticket) ?? [])
         {
-            if (!all[i].HasEnded && all[i].Keys.Meets(all[position].Keys))
-            {
-                await all[i].AwaitEndAsync(until, cancellationToken).ConfigureAwait(false);
-                if (!all[i].HasEnded)
-                {
-                    return false;
-                }
-            }
+            await earlier.AwaitEndAsync(until, cancellationToken).ConfigureAwait(false);
         }
 
-        return true;
+        return PlacesAhead(ticket);
     }
 
     /// <summary>
@@ -146,40 +137,74 @@ internal sealed class TurnQueue
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
         return Array
-            .Find(all, place => !place.HasEnded && written.Exists(place.Keys.IsDisturbedBy))
+            .Find(all, place => place.IsAwaited && written.Exists(place.Keys.IsDisturbedBy))
             ?.AwaitEndAsync(Now + TurnRequest.MaxTurnMilliseconds, cancellationToken);
     }
 
-    private void End(long ticket, Place? place)
+    private static void Expire(List<Place> queue, long clusterTime)
     {
-        place?.End();
-        if (ended.Add(ticket))
+        for (int i = queue.Count - 1; i >= 0; i--)
         {
-            endedInOrder.Enqueue(ticket);
-        }
-
-        if (endedInOrder.Count > MaxEnded)
-        {
-            ended.Remove(endedInOrder.Dequeue());
+            if (clusterTime - queue[i].RenewedAt >= LifetimeNanoseconds)
+            {
+                queue[i].End();
+                queue.RemoveAt(i);
+            }
         }
     }
 
-    private sealed class Place(TurnQueue queue, long ticket, TurnKeys keys)
+    private void Apply(List<Place> queue, TurnRequest request, TurnKeys? keys, long clusterTime)
+    {
+        Place? own = queue.Find(place => place.Ticket == request.Ticket);
+        if (request.Step == TurnStep.Renew)
+        {
+            own?.Renew(keys!, clusterTime);
+            return;
+        }
+
+        // A join ends the ticket's old place too, because a replica that lacks the old place adds the new one last.
+        if (own is not null)
+        {
+            own.End();
+            queue.Remove(own);
+        }
+
+        if (keys is { IsEmpty: false } && queue.Count < MaxPlaces)
+        {
+            queue.Add(new Place(this, request.Ticket, keys, clusterTime));
+        }
+    }
+
+    private List<Place>? Ahead(long ticket)
+    {
+        Place[] all = places;
+        int position = Array.FindIndex(all, place => place.Ticket == ticket);
+        return position < 0
+            ? null
+            : [.. all.Take(position).Where(place => place.IsAwaited && place.Keys.Meets(all[position].Keys))];
+    }
+
+    private sealed class Place(TurnQueue queue, long ticket, TurnKeys keys, long joinedAt)
     {
         private readonly TaskCompletionSource left = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private volatile TurnKeys keys = keys;
-        private long expires = queue.Now + TurnRequest.LifetimeMilliseconds;
+        private long awaitedUntil = queue.Now + TurnRequest.LifetimeMilliseconds;
 
         public long Ticket => ticket;
 
         public TurnKeys Keys => keys;
 
-        public bool HasEnded => left.Task.IsCompleted || Volatile.Read(ref expires) <= queue.Now;
+        /// <summary>The cluster time of the place's last join or renewal. Only the applier uses it.</summary>
+        public long RenewedAt { get; private set; } = joinedAt;
 
-        public void Renew(TurnKeys wanted)
+        /// <summary>Whether others wait for this place: it has not ended, and this replica has heard of it lately.</summary>
+        public bool IsAwaited => !left.Task.IsCompleted && queue.Now < Volatile.Read(ref awaitedUntil);
+
+        public void Renew(TurnKeys wanted, long clusterTime)
         {
+            RenewedAt = clusterTime;
             keys = wanted;
-            Volatile.Write(ref expires, queue.Now + TurnRequest.LifetimeMilliseconds);
+            Volatile.Write(ref awaitedUntil, queue.Now + TurnRequest.LifetimeMilliseconds);
         }
 
         public void End() => left.TrySetResult();
@@ -190,9 +215,9 @@ internal sealed class TurnQueue
         /// </summary>
         public async Task AwaitEndAsync(long until, CancellationToken cancellationToken)
         {
-            while (!HasEnded && queue.Now < until && !cancellationToken.IsCancellationRequested)
+            while (IsAwaited && queue.Now < until && !cancellationToken.IsCancellationRequested)
             {
-                long milliseconds = Math.Max(1, Math.Min(Volatile.Read(ref expires), until) - queue.Now);
+                long milliseconds = Math.Max(1, Math.Min(Volatile.Read(ref awaitedUntil), until) - queue.Now);
                 await left
                     .Task.WaitAsync(TimeSpan.FromMilliseconds(milliseconds), cancellationToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

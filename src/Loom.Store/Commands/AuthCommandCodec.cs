@@ -110,26 +110,26 @@ internal static class AuthCommandCodec
         switch (kind)
         {
             case (int)CommandKind.AuthSwitch:
-                CommandReader.Expect(ref reader, 1, "switch");
+                CommandFields.Expect(ref reader, 1, "switch");
                 return new AuthSwitchCommand(ReadFlag(ref reader));
             case (int)CommandKind.UserAdd:
-                CommandReader.Expect(ref reader, 3, "user");
+                CommandFields.Expect(ref reader, 3, "user");
                 bool hasPassword = ReadFlag(ref reader);
                 return new UserAddCommand(ReadName(ref reader), ReadHash(ref reader), hasPassword);
             case (int)CommandKind.UserDelete:
-                CommandReader.Expect(ref reader, 1, "user");
+                CommandFields.Expect(ref reader, 1, "user");
                 return new UserDeleteCommand(ReadName(ref reader));
             case (int)CommandKind.UserPassword:
-                CommandReader.Expect(ref reader, 2, "password");
+                CommandFields.Expect(ref reader, 2, "password");
                 return new UserPasswordCommand(ReadName(ref reader), ReadHash(ref reader));
             case (int)CommandKind.UserRole:
-                CommandReader.Expect(ref reader, 3, "role of a user");
+                CommandFields.Expect(ref reader, 3, "role of a user");
                 return new UserRoleCommand(ReadFlag(ref reader), ReadName(ref reader), ReadName(ref reader));
             case (int)CommandKind.Role:
-                CommandReader.Expect(ref reader, 2, "role");
+                CommandFields.Expect(ref reader, 2, "role");
                 return new RoleCommand(ReadFlag(ref reader), ReadName(ref reader));
             case (int)CommandKind.RolePermission:
-                CommandReader.Expect(ref reader, 5, "permission");
+                CommandFields.Expect(ref reader, 5, "permission");
                 bool grants = ReadFlag(ref reader);
                 string role = ReadName(ref reader);
                 byte permission = reader.ReadByte();
@@ -137,19 +137,19 @@ internal static class AuthCommandCodec
                     ? new RolePermissionCommand(
                         grants,
                         role,
-                        new Permission((PermissionKind)permission, CommandReader.ReadRange(ref reader))
+                        new Permission((PermissionKind)permission, CommandFields.ReadRange(ref reader))
                     )
                     : throw new CommandFormatException(
                         $"Permission kind {permission} is not known to this version.",
                         isUnknownVersion: true
                     );
             case (int)CommandKind.Authenticate:
-                CommandReader.Expect(ref reader, 3, "token");
+                CommandFields.Expect(ref reader, 3, "token");
                 return new AuthenticateCommand(ReadName(ref reader), ReadDigest(ref reader), reader.ReadInt64());
             case (int)CommandKind.TokenUse:
                 return new TokenUseCommand(ReadUses(ref reader));
             case (int)CommandKind.AuditNote:
-                CommandReader.Expect(ref reader, 5, "audit note");
+                CommandFields.Expect(ref reader, 5, "audit note");
                 return new AuditNoteCommand(
                     ReadName(ref reader),
                     (AuditActor)reader.ReadByte(),
@@ -169,7 +169,7 @@ internal static class AuthCommandCodec
     {
         // The decoder accepts the greatest length that was ever proposed. A name that is merely too long for a user is
         // then refused by a rule, and not as a damaged command.
-        ReadOnlyMemory<byte> name = CommandReader.ReadBytes(ref reader);
+        ReadOnlyMemory<byte> name = CommandFields.ReadBytes(ref reader);
         return name.Length <= CommandLimits.MaxNameBytes
             ? Utf8.GetString(name.Span)
             : throw new CommandFormatException(
@@ -179,10 +179,10 @@ internal static class AuthCommandCodec
 
     private static TokenUse[] ReadUses(ref MessagePackReader reader)
     {
-        TokenUse[] uses = new TokenUse[CommandReader.ReadCount(ref reader, CommandLimits.MaxTokenUses)];
+        TokenUse[] uses = new TokenUse[CommandFields.ReadCount(ref reader, CommandLimits.MaxTokenUses)];
         for (int i = 0; i < uses.Length; i++)
         {
-            CommandReader.Expect(ref reader, 4, "use of a token");
+            CommandFields.Expect(ref reader, 4, "use of a token");
             string user = ReadName(ref reader);
             uses[i] = new TokenUse(
                 ReadDigest(ref reader),
@@ -193,11 +193,11 @@ internal static class AuthCommandCodec
         return uses;
     }
 
-    private static bool ReadFlag(ref MessagePackReader reader) => CommandReader.ReadFlags(ref reader, 1) != 0;
+    private static bool ReadFlag(ref MessagePackReader reader) => CommandFields.ReadFlags(ref reader, 1) != 0;
 
     private static ReadOnlyMemory<byte> ReadHash(ref MessagePackReader reader)
     {
-        ReadOnlyMemory<byte> hash = CommandReader.ReadBytes(ref reader);
+        ReadOnlyMemory<byte> hash = CommandFields.ReadBytes(ref reader);
 
         // Copy the hash, because it stays in the state and must not keep the entry in memory.
         return hash.Length <= AuthLimits.MaxHashBytes
@@ -209,7 +209,7 @@ internal static class AuthCommandCodec
 
     private static ReadOnlyMemory<byte> ReadDigest(ref MessagePackReader reader)
     {
-        ReadOnlyMemory<byte> digest = CommandReader.ReadBytes(ref reader);
+        ReadOnlyMemory<byte> digest = CommandFields.ReadBytes(ref reader);
         return digest.Length == DigestBytes
             ? digest
             : throw new CommandFormatException($"A digest of {digest.Length} bytes; it has {DigestBytes}.");

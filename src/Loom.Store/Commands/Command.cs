@@ -98,18 +98,6 @@ internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : 
 /// <summary>Raises or disarms an alarm. <see cref="Alarm.IsAutomatic"/> matters only when it is raised.</summary>
 internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : ControlCommand(CommandKind.Alarm);
 
-/// <summary>Reports a payload that this version of Loom cannot decode.</summary>
-/// <remarks>
-/// <see cref="IsUnknownVersion"/> tells a newer writer from damage. An entry of a newer version must stop this member,
-/// because other members may understand and apply it (decision 0030). A damaged entry is refused by every replica
-/// alike.
-/// </remarks>
-internal sealed class CommandFormatException(string message, bool isUnknownVersion = false, Exception? inner = null)
-    : Exception(message, inner)
-{
-    public bool IsUnknownVersion { get; } = isUnknownVersion;
-}
-
 /// <summary>
 /// Limits that are checked when a command is decoded, as well as before it is proposed. So no payload can make a
 /// replica allocate more than it was sent.

@@ -1,6 +1,6 @@
-using System.Buffers;
 using Loom.Store.Model;
 using MessagePack;
+using static Loom.Store.Commands.CommandFields;
 
 namespace Loom.Store.Commands;
 
@@ -14,9 +14,6 @@ namespace Loom.Store.Commands;
 /// </remarks>
 internal static class CommandReader
 {
-    /// <summary>The min number of bytes that an operation or a condition takes in a payload.</summary>
-    private const int MinElementBytes = 4;
-
     public static Command Decode(ReadOnlyMemory<byte> payload)
     {
         if (payload.Length > CommandLimits.MaxPayloadBytes)
@@ -72,12 +69,11 @@ internal static class CommandReader
         switch (kind)
         {
             case (int)CommandKind.Put:
-                return new PutCommand(ReadPut(ref reader));
+                return new PutCommand(OperationReader.ReadPut(ref reader));
             case (int)CommandKind.Delete:
-                return new DeleteCommand(ReadDelete(ref reader));
+                return new DeleteCommand(OperationReader.ReadDelete(ref reader));
             case (int)CommandKind.Transaction:
-                int room = payload.Length / MinElementBytes;
-                return new TransactionCommand(ReadTransaction(ref reader, OperationLimits.MaxNesting, ref room));
+                return new TransactionCommand(OperationReader.ReadTransaction(ref reader));
             case (int)CommandKind.Compact:
                 return ReadCompact(ref reader);
             case (int)CommandKind.LeaseGrant:
@@ -150,181 +146,5 @@ internal static class CommandReader
         }
 
         return leases;
-    }
-
-    private static PutOperation ReadPut(ref MessagePackReader reader)
-    {
-        bool isIndexed = reader.CreatePeekReader().ReadArrayHeader() == 5;
-        Expect(ref reader, isIndexed ? 5 : 4, "put");
-        int flags = ReadFlags(ref reader, 15);
-        ReadOnlyMemory<byte> key = ReadBytes(ref reader);
-        ReadOnlyMemory<byte> value = ReadBytes(ref reader);
-        return new PutOperation(key, value)
-        {
-            Lease = new LeaseId(reader.ReadInt64()),
-            IncludePrevious = (flags & 1) != 0,
-            KeepValue = (flags & 2) != 0,
-            KeepLease = (flags & 4) != 0,
-            Adds = (flags & 8) != 0,
-            IndexedValues = isIndexed ? ReadBytes(ref reader) : default,
-        };
-    }
-
-    private static DeleteOperation ReadDelete(ref MessagePackReader reader)
-    {
-        Expect(ref reader, 3, "delete");
-        int flags = ReadFlags(ref reader, 1);
-        return new DeleteOperation(ReadRange(ref reader)) { IncludePrevious = flags != 0 };
-    }
-
-    /// <summary>
-    /// Decodes a transaction. The rules decide later how many operations are allowed. Here <paramref name="nesting"/>
-    /// only bounds the recursion, and <paramref name="room"/> bounds the allocated elements to what the payload can
-    /// hold.
-    /// </summary>
-    private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
-    {
-        bool hasMore = nesting == OperationLimits.MaxNesting && reader.CreatePeekReader().ReadArrayHeader() == 5;
-        Expect(ref reader, hasMore ? 5 : 3, "transaction");
-        Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
-        for (int i = 0; i < compares.Length; i++)
-        {
-            Expect(ref reader, 6, "compare");
-            int target = reader.ReadInt32();
-            int result = reader.ReadInt32();
-            KeyRange range = ReadRange(ref reader);
-            compares[i] = new Compare(
-                range,
-                (CompareTarget)target,
-                (CompareOperator)result,
-                reader.ReadInt64(),
-                ReadBytes(ref reader)
-            );
-        }
-
-        Operation[] success = ReadOperations(ref reader, nesting, ref room);
-        Operation[] failure = ReadOperations(ref reader, nesting, ref room);
-        return new Transaction(compares, success, failure)
-        {
-            IsGroup = hasMore && reader.ReadBoolean(),
-            Turn = hasMore && !reader.TryReadNil() ? ReadTurn(ref reader) : null,
-        };
-    }
-
-    private static TurnRequest ReadTurn(ref MessagePackReader reader)
-    {
-        Expect(ref reader, 3, "turn");
-        long ticket = reader.ReadInt64();
-        TurnStep step = (TurnStep)reader.ReadInt32();
-        int ends = ReadCount(ref reader, 2 * TurnRequest.MaxKeys);
-        if (ends % 2 != 0)
-        {
-            throw new CommandFormatException("A range of a turn has no end.");
-        }
-
-        List<KeyRange> keys = [];
-        while (keys.Count < ends / 2)
-        {
-            keys.Add(ReadRange(ref reader));
-        }
-
-        return new TurnRequest(ticket, step, keys);
-    }
-
-    private static T[] ReadElements<T>(ref MessagePackReader reader, int nesting, ref int room)
-    {
-        int count = ReadCount(ref reader, Math.Min(room, nesting == 0 ? 0 : OperationLimits.MaxOperations));
-        room -= count;
-        return count == 0 ? [] : new T[count];
-    }
-
-    private static Operation[] ReadOperations(ref MessagePackReader reader, int nesting, ref int room)
-    {
-        Operation[] operations = ReadElements<Operation>(ref reader, nesting, ref room);
-        for (int i = 0; i < operations.Length; i++)
-        {
-            Expect(ref reader, 2, "operation");
-            int tag = reader.ReadInt32();
-            operations[i] = tag switch
-            {
-                1 => ReadPut(ref reader),
-                2 => ReadDelete(ref reader),
-                3 => new RangeOperation(ReadQuery(ref reader)),
-                4 => new NestedOperation(ReadTransaction(ref reader, nesting - 1, ref room)),
-                5 => ReadConflict(ref reader),
-                _ => throw new CommandFormatException(
-                    $"Operation tag {tag} is not known to this version.",
-                    isUnknownVersion: true
-                ),
-            };
-        }
-
-        return operations;
-    }
-
-    private static RangeQuery ReadQuery(ref MessagePackReader reader)
-    {
-        Expect(ref reader, 11, "range");
-        int flags = ReadFlags(ref reader, 3);
-        return new RangeQuery(ReadRange(ref reader))
-        {
-            KeysOnly = (flags & 1) != 0,
-            CountOnly = (flags & 2) != 0,
-            Limit = reader.ReadInt64(),
-            Revision = new Revision(reader.ReadInt64()),
-            SortOrder = (SortOrder)reader.ReadByte(),
-            SortTarget = (SortTarget)reader.ReadByte(),
-            MinModRevision = new Revision(reader.ReadInt64()),
-            MaxModRevision = new Revision(reader.ReadInt64()),
-            MinCreateRevision = new Revision(reader.ReadInt64()),
-            MaxCreateRevision = new Revision(reader.ReadInt64()),
-        };
-    }
-
-    internal static KeyRange ReadRange(ref MessagePackReader reader)
-    {
-        ReadOnlyMemory<byte> start = ReadBytes(ref reader);
-        return new KeyRange(start, ReadBytes(ref reader));
-    }
-
-    /// <summary>
-    /// Reads a byte string as a slice of the payload. A sequence over one block of memory has only one segment.
-    /// </summary>
-    internal static ReadOnlyMemory<byte> ReadBytes(ref MessagePackReader reader)
-    {
-        ReadOnlySequence<byte> bytes = reader.ReadBytes()
-            ?? throw new CommandFormatException("Nil where bytes belong.");
-        return bytes.First;
-    }
-
-    internal static int ReadFlags(ref MessagePackReader reader, int known)
-    {
-        int flags = reader.ReadInt32();
-        return (flags & ~known) == 0
-            ? flags
-            : throw new CommandFormatException($"Flags {flags} are not known to this version.", isUnknownVersion: true);
-    }
-
-    internal static int ReadCount(ref MessagePackReader reader, int limit)
-    {
-        int count = reader.ReadArrayHeader();
-        return count <= limit
-            ? count
-            : throw new CommandFormatException($"{count} elements in a list of at most {limit}.");
-    }
-
-    internal static void Expect(ref MessagePackReader reader, int fields, string what)
-    {
-        int count = reader.ReadArrayHeader();
-        if (count != fields)
-        {
-            throw new CommandFormatException($"A {what} of {count} fields; it has {fields}.");
-        }
-    }
-
-    private static ConflictOperation ReadConflict(ref MessagePackReader reader)
-    {
-        reader.ReadNil();
-        return new();
     }
 }

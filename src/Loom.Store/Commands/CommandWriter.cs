@@ -14,18 +14,6 @@ namespace Loom.Store.Commands;
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   from a caller
 ///               16 is added to the format if the command reads values.
 ///               An optional fourth field has the date, always as uint64.
-/// put         = [ flags, key, value, lease ]
-///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
-///               An optional fifth field has the indexed values.
-/// delete      = [ flags, start, end ]                               flags: 1 previous pairs
-/// transaction = [ [compare…], [operation…], [operation…] ]
-///               The outermost one may have two more fields: whether it is a group, and nil or a turn.
-/// operation   = [ tag, body ]
-///               tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
-/// turn        = [ ticket, step, [ start, end, … ] ]
-/// compare     = [ target, result, start, end, number, value ]
-/// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]
-///               flags: 1 keys only, 2 count only
 /// compact     = [ revision ] | [ revision, flags ]                  flags: 1 erases
 /// grant       = [ lease, seconds ] | [ lease, seconds, traits ]     traits: 1 ends with its keys, 2 reserved
 /// revoke      = [ lease ]
@@ -34,7 +22,8 @@ namespace Loom.Store.Commands;
 /// alarm       = [ flags, kind, member ]                             flags: 1 raises, 2 automatic
 /// </code>
 /// <para>Integers take their shortest form, and bytes have the bin type. <see cref="AuthCommandCodec"/> has the bodies
-/// for users and roles, and <see cref="ImportStepCodec"/> those of an import.</para>
+/// for users and roles, and <see cref="ImportStepCodec"/> those of an import. <see cref="OperationWriter"/> has those of
+/// a put, a delete and a transaction.</para>
 /// </remarks>
 internal static class CommandWriter
 {
@@ -157,13 +146,13 @@ internal static class CommandWriter
         switch (command)
         {
             case PutCommand put:
-                Write(ref writer, put.Put);
+                OperationWriter.Write(ref writer, put.Put);
                 break;
             case DeleteCommand delete:
-                Write(ref writer, delete.Delete);
+                OperationWriter.Write(ref writer, delete.Delete);
                 break;
             case TransactionCommand transaction:
-                Write(ref writer, transaction.Transaction, isOutermost: true);
+                OperationWriter.Write(ref writer, transaction.Transaction, isOutermost: true);
                 break;
             case CompactCommand compact:
                 writer.WriteArrayHeader(compact.Erases ? 2 : 1);
@@ -228,124 +217,5 @@ internal static class CommandWriter
         {
             writer.Write(leases[i]);
         }
-    }
-
-    private static void Write(ref MessagePackWriter writer, PutOperation put)
-    {
-        writer.WriteArrayHeader(put.IndexedValues.IsEmpty ? 4 : 5);
-        writer.Write(
-            (put.IncludePrevious ? 1 : 0) | (put.KeepValue ? 2 : 0) | (put.KeepLease ? 4 : 0) | (put.Adds ? 8 : 0)
-        );
-        writer.Write(put.Key.Span);
-        writer.Write(put.Value.Span);
-        writer.Write(put.Lease.Number);
-        if (!put.IndexedValues.IsEmpty)
-        {
-            writer.Write(put.IndexedValues.Span);
-        }
-    }
-
-    private static void Write(ref MessagePackWriter writer, DeleteOperation delete)
-    {
-        writer.WriteArrayHeader(3);
-        writer.Write(delete.IncludePrevious ? 1 : 0);
-        Write(ref writer, delete.Range);
-    }
-
-    private static void Write(ref MessagePackWriter writer, KeyRange range)
-    {
-        writer.Write(range.Start.Span);
-        writer.Write(range.End.Span);
-    }
-
-    private static void Write(ref MessagePackWriter writer, Transaction transaction, bool isOutermost = false)
-    {
-        bool hasMore = isOutermost && (transaction.IsGroup || transaction.Turn is not null);
-        writer.WriteArrayHeader(hasMore ? 5 : 3);
-        writer.WriteArrayHeader(transaction.Compares.Count);
-        foreach (Compare compare in transaction.Compares.Each())
-        {
-            writer.WriteArrayHeader(6);
-            writer.Write((int)compare.Target);
-            writer.Write((int)compare.Operator);
-            Write(ref writer, compare.Range);
-            writer.Write(compare.Number);
-            writer.Write(compare.Value.Span);
-        }
-
-        Write(ref writer, transaction.Success);
-        Write(ref writer, transaction.Failure);
-        if (hasMore)
-        {
-            writer.Write(transaction.IsGroup);
-            Write(ref writer, transaction.Turn);
-        }
-    }
-
-    private static void Write(ref MessagePackWriter writer, TurnRequest? turn)
-    {
-        if (turn is null)
-        {
-            writer.WriteNil();
-            return;
-        }
-
-        writer.WriteArrayHeader(3);
-        writer.Write(turn.Ticket);
-        writer.Write((int)turn.Step);
-        writer.WriteArrayHeader(2 * turn.Keys.Count);
-        foreach (KeyRange key in turn.Keys)
-        {
-            Write(ref writer, key);
-        }
-    }
-
-    private static void Write(ref MessagePackWriter writer, IReadOnlyList<Operation> operations)
-    {
-        writer.WriteArrayHeader(operations.Count);
-        foreach (Operation operation in operations.Each())
-        {
-            writer.WriteArrayHeader(2);
-            switch (operation)
-            {
-                case PutOperation put:
-                    writer.Write(1);
-                    Write(ref writer, put);
-                    break;
-                case DeleteOperation delete:
-                    writer.Write(2);
-                    Write(ref writer, delete);
-                    break;
-                case RangeOperation range:
-                    writer.Write(3);
-                    Write(ref writer, range.Query);
-                    break;
-                case ConflictOperation:
-                    writer.Write(5);
-                    writer.WriteNil();
-                    break;
-                case NestedOperation nested:
-                    writer.Write(4);
-                    Write(ref writer, nested.Transaction);
-                    break;
-                default:
-                    throw new ArgumentOutOfRangeException(nameof(operations));
-            }
-        }
-    }
-
-    private static void Write(ref MessagePackWriter writer, RangeQuery query)
-    {
-        writer.WriteArrayHeader(11);
-        writer.Write((query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0));
-        Write(ref writer, query.Range);
-        writer.Write(query.Limit);
-        writer.Write(query.Revision.Number);
-        writer.Write((byte)query.SortOrder);
-        writer.Write((byte)query.SortTarget);
-        writer.Write(query.MinModRevision.Number);
-        writer.Write(query.MaxModRevision.Number);
-        writer.Write(query.MinCreateRevision.Number);
-        writer.Write(query.MaxCreateRevision.Number);
     }
 }

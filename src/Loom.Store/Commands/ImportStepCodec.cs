@@ -52,14 +52,14 @@ internal static class ImportStepCodec
 
     public static ImportStep Read(ref MessagePackReader reader, CommandKind kind)
     {
-        CommandReader.Expect(ref reader, kind is CommandKind.ImportBegin or CommandKind.ImportLeases ? 2 : 3, "step");
+        CommandFields.Expect(ref reader, kind is CommandKind.ImportBegin or CommandKind.ImportLeases ? 2 : 3, "step");
         long run = reader.ReadInt64();
         return kind switch
         {
             CommandKind.ImportBegin => new ImportBegin(run, reader.ReadUInt64()),
             CommandKind.ImportRecords => new ImportRecords(run, reader.ReadInt64(), ReadRecords(ref reader)),
             CommandKind.ImportLeases => new ImportLeases(run, ReadLeases(ref reader)),
-            CommandKind.ImportFinish => new ImportFinish(run, reader.ReadInt64(), CommandReader.ReadBytes(ref reader)),
+            CommandKind.ImportFinish => new ImportFinish(run, reader.ReadInt64(), CommandFields.ReadBytes(ref reader)),
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
         };
     }
@@ -93,15 +93,15 @@ internal static class ImportStepCodec
 
     private static ImportedRecord[] ReadRecords(ref MessagePackReader reader)
     {
-        ImportedRecord[] records = new ImportedRecord[CommandReader.ReadCount(ref reader, MaxItems)];
+        ImportedRecord[] records = new ImportedRecord[CommandFields.ReadCount(ref reader, MaxItems)];
         for (int i = 0; i < records.Length; i++)
         {
-            CommandReader.Expect(ref reader, 7, "record");
+            CommandFields.Expect(ref reader, 7, "record");
             records[i] = new(
                 reader.ReadInt64(),
                 reader.ReadInt32(),
-                CommandReader.ReadBytes(ref reader),
-                CommandReader.ReadBytes(ref reader),
+                CommandFields.ReadBytes(ref reader),
+                CommandFields.ReadBytes(ref reader),
                 reader.ReadInt64(),
                 reader.ReadInt64(),
                 reader.ReadInt64()
@@ -113,10 +113,10 @@ internal static class ImportStepCodec
 
     private static ImportedLease[] ReadLeases(ref MessagePackReader reader)
     {
-        ImportedLease[] leases = new ImportedLease[CommandReader.ReadCount(ref reader, MaxItems)];
+        ImportedLease[] leases = new ImportedLease[CommandFields.ReadCount(ref reader, MaxItems)];
         for (int i = 0; i < leases.Length; i++)
         {
-            CommandReader.Expect(ref reader, 2, "lease");
+            CommandFields.Expect(ref reader, 2, "lease");
             leases[i] = new(reader.ReadInt64(), reader.ReadInt64());
         }
 

@@ -119,7 +119,7 @@ internal sealed partial class StoreReplica
             }
         }
 
-        if (command is TransactionCommand { Transaction.Turn: { IsJoin: true } join })
+        if (command is TransactionCommand { Transaction.Turn: { WantsPlace: true } join })
         {
             return JoinTurnsAsync(command, join, write, cancellationToken);
         }

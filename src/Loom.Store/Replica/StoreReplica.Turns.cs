@@ -20,20 +20,19 @@ internal sealed partial class StoreReplica
     )
     {
         ProposalResult joined = default;
-        bool takesPlace = request.Step == TurnStep.Join || Machine.Turns.IsContended(request.Keys);
-        if (takesPlace)
+        int? ahead = null;
+        if (Machine.Turns.NeedsEntry(request))
         {
             joined = await AdmitAsync(join, write, cancellationToken).ConfigureAwait(false);
+            ahead = await Machine.Turns.AwaitTurnAsync(request.Ticket, cancellationToken).ConfigureAwait(false);
         }
-
-        bool isFirst = await Machine.Turns.AwaitTurnAsync(request.Ticket, cancellationToken).ConfigureAwait(false);
 
         // A client's next read waits for this revision, so that it sees what the previous process has written.
         TransactionResult result = new()
         {
             Revision = new Revision(Machine.Revision),
-            Succeeded = isFirst,
-            Sum = takesPlace ? 1 : 0,
+            Succeeded = true,
+            PlacesAhead = ahead,
         };
         return joined with { Result = result };
     }

@@ -7,7 +7,7 @@ namespace Loom.Store.Rules;
 /// <remarks>
 /// <para>A condition on a range must hold for all its keys, and the first key that fails ends the check. If there is no
 /// key, zeros are compared, so "create revision = 0" means that the key is absent. Values are the exception: an absent
-/// key fails every comparison of its value, even NotEqual. A condition with an unknown operator holds.</para>
+/// key fails every comparison of its value, even NotEqual.</para>
 /// <para>Versions and revisions come from the index, and during apply a key's lease comes from the table of leases, so
 /// these need no record. Values are in the records, which are read in pages.</para>
 /// </remarks>
@@ -15,7 +15,7 @@ internal static class CompareRule
 {
     public static bool Holds(Compare compare, IReadState state)
     {
-        if (compare.Target == Compare.CountTarget)
+        if (compare.Target == CompareTarget.Count)
         {
             return Relates(compare.Operator, state.Count(compare.Range, 0).CompareTo(compare.Number));
         }
@@ -32,8 +32,7 @@ internal static class CompareRule
 
             if (isFirst && !page.HasKeys)
             {
-                return compare.Target != CompareTarget.Value
-                    && Relates(compare.Operator, 0L.CompareTo(IsNumeric(compare.Target) ? compare.Number : 0));
+                return compare.Target != CompareTarget.Value && Relates(compare.Operator, 0L.CompareTo(compare.Number));
             }
 
             if (page.Unread is { } unread && !HoldsFor(compare, state, unread))
@@ -57,9 +56,6 @@ internal static class CompareRule
         return pairs.TrueForAll(pair => Relates(compare.Operator, Order(compare, pair)));
     }
 
-    private static bool IsNumeric(CompareTarget target) =>
-        target is CompareTarget.Version or CompareTarget.Create or CompareTarget.Mod or CompareTarget.Lease;
-
     private static int Order(Compare compare, KeyValue pair) =>
         compare.Target switch
         {
@@ -68,7 +64,7 @@ internal static class CompareRule
             CompareTarget.Mod => pair.ModRevision.Number.CompareTo(compare.Number),
             CompareTarget.Value => pair.Value.Span.SequenceCompareTo(compare.Value.Span),
             CompareTarget.Lease => pair.Lease.Number.CompareTo(compare.Number),
-            _ => 0, // an unknown target compares as equal, as in etcd
+            _ => throw new ArgumentOutOfRangeException(nameof(compare)),
         };
 
     private static bool Relates(CompareOperator result, int order) =>
@@ -78,7 +74,7 @@ internal static class CompareRule
             CompareOperator.Greater => order > 0,
             CompareOperator.Less => order < 0,
             CompareOperator.NotEqual => order != 0,
-            _ => true,
+            _ => throw new ArgumentOutOfRangeException(nameof(result)),
         };
 
     /// <summary>
@@ -139,8 +135,7 @@ internal static class CompareRule
                 CompareTarget.Version => (head.IsKnown, head.Version.CompareTo(compare.Number)),
                 CompareTarget.Create => (head.IsKnown, head.Create.CompareTo(compare.Number)),
                 CompareTarget.Mod => (true, head.At.Main.CompareTo(compare.Number)),
-                CompareTarget.Value => (false, 0),
-                _ => (true, 0),
+                _ => (false, 0),
             };
             return isKnown;
         }

@@ -56,7 +56,7 @@ internal ref struct RequestWork(ReadView state)
             bool readsRecords = compare.Target == CompareTarget.Value;
 
             // The index has the count of a range without a walk.
-            bool walks = !compare.Range.IsSingle && compare.Target != Compare.CountTarget;
+            bool walks = !compare.Range.IsSingle && compare.Target != CompareTarget.Count;
             if ((walks || readsRecords) && !Add(compare.Range, state, readsRecords, 0))
             {
                 return false;

@@ -56,7 +56,7 @@ internal static class TransactionRule
                     Revision = new Revision(state.Revision),
                     Succeeded = path[0],
                     Results = results,
-                    Sum = state.Sum,
+                    Counter = state.Sum,
                 }
                 : null
         );

@@ -6,6 +6,21 @@ namespace Loom.Client.Tests.Contract;
 /// <summary>Goal: keys, transactions, watches and leases give the same results and errors on each kind of store.</summary>
 internal sealed class KeyContractTests(StoreRole kind) : ContractFixture(kind)
 {
+    [TestCase(99, 0)]
+    [TestCase(-1, 0)]
+    [TestCase(0, 99)]
+    [TestCase(0, -1)]
+    public async Task An_unknown_condition_is_refused(int target, int relation)
+    {
+        Compare unknown = new(All, (CompareTarget)target, (CompareOperator)relation);
+        Transaction write = new([unknown], [new PutOperation(Key("a"), default)], []);
+
+        LoomException? refusal = await Assert.CatchAsync<LoomException>(() => Store.TransactAsync(write));
+
+        Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.FeatureNotSupported));
+        Assert.That(await ShowAllAsync(), Is.Empty);
+    }
+
     [Test]
     public async Task A_put_is_read_back_at_once_with_each_consistency()
     {

@@ -1,6 +1,7 @@
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -20,12 +21,10 @@ internal sealed class TurnTests : HotKeyFixture
         Note(queue, Request(3, TurnStep.Join, "d"));
 
         Assert.That(Enumerable.Range(1, 3).Select(ticket => IsFirst(queue, ticket)), Is.EqualTo([true, false, true]));
-        Note(queue, Request(1, TurnStep.Use), hasSucceeded: false);
-        Assert.That(IsFirst(queue, 2), Is.False, "a turn outlasts a loss");
-        queue.Stage(Request(1, TurnStep.Use), hasSucceeded: true, _ => true);
+        queue.Stage(Request(1, TurnStep.Use), clusterTime: 0, _ => true);
         Assert.That(IsFirst(queue, 2), Is.False, "the writes of the first turn cannot be read yet");
-        queue.Publish();
-        Assert.That(await queue.AwaitTurnAsync(2, default));
+        queue.Publish(0);
+        Assert.That(await queue.AwaitTurnAsync(2, default), Is.Zero);
     }
 
     [Test]
@@ -34,9 +33,9 @@ internal sealed class TurnTests : HotKeyFixture
         TurnQueue queue = new() { Clock = () => 0 };
         Note(queue, Request(1, TurnStep.Join, "a"));
         Note(queue, Request(1, TurnStep.Leave));
-        Note(queue, Request(1, TurnStep.Join, "a"));
-        queue.Stage(Request(2, TurnStep.Join, "a"), hasSucceeded: true, mayWrite: _ => false);
-        queue.Publish();
+        Note(queue, Request(1, TurnStep.Renew, "a"));
+        queue.Stage(Request(2, TurnStep.Join, "a"), clusterTime: 0, mayWrite: _ => false);
+        queue.Publish(0);
 
         Assert.That(queue.IsContended([KeyRange.Single("a")]), Is.False);
     }
@@ -63,14 +62,97 @@ internal sealed class TurnTests : HotKeyFixture
         TurnQueue queue = new() { Clock = () => 0 };
         for (int ticket = 0; ticket <= TurnQueue.MaxPlaces; ticket++)
         {
-            queue.Stage(Request(ticket, TurnStep.Join, "a"), hasSucceeded: true, _ => true);
+            queue.Stage(Request(ticket, TurnStep.Join, "a"), clusterTime: 0, _ => true);
         }
 
-        queue.Publish();
-        Assert.That(
-            (IsFirst(queue, TurnQueue.MaxPlaces - 1), IsFirst(queue, TurnQueue.MaxPlaces)),
-            Is.EqualTo((false, true))
+        queue.Publish(0);
+        Assert.That(queue.PlacesAhead(TurnQueue.MaxPlaces - 1), Is.EqualTo(TurnQueue.MaxPlaces - 1));
+        Assert.That(queue.PlacesAhead(TurnQueue.MaxPlaces), Is.Null);
+    }
+
+    [Test]
+    public void A_replica_that_applies_a_renewal_late_keeps_the_order([Values(900, 1100)] long appliedAt)
+    {
+        long now = 0;
+        TurnQueue queue = new() { Clock = () => now };
+        Note(queue, Request(1, TurnStep.Join, "a"));
+        now = 500;
+        Note(queue, Request(2, TurnStep.Join, "a"), milliseconds: 500);
+        now = appliedAt;
+        Note(queue, Request(1, TurnStep.Renew, "a"), milliseconds: 900);
+
+        Assert.That((IsFirst(queue, 1), IsFirst(queue, 2)), Is.EqualTo((true, false)));
+    }
+
+    [Test]
+    public void A_replica_that_has_missed_the_joins_comes_to_the_same_order([Values] bool hasMissedThem)
+    {
+        TurnQueue queue = new() { Clock = () => 0 };
+        Note(queue, Request(1, TurnStep.Join, "a"));
+        Note(queue, Request(2, TurnStep.Join, "a"));
+        if (hasMissedThem)
+        {
+            queue.Clear();
+        }
+
+        Note(queue, Request(2, TurnStep.Renew, "a"));
+        Note(queue, Request(1, TurnStep.Renew, "a"));
+        Assert.That(queue.PlacesAhead(1), hasMissedThem ? Is.Null : Is.Zero);
+
+        Note(queue, Request(2, TurnStep.Join, "a"));
+        Note(queue, Request(1, TurnStep.Join, "a"));
+        Assert.That((IsFirst(queue, 1), IsFirst(queue, 2)), Is.EqualTo((false, true)));
+    }
+
+    [Test]
+    public void A_place_expires_by_the_time_in_the_log_and_its_process_joins_again()
+    {
+        TurnQueue queue = new() { Clock = () => 0 };
+        Note(queue, Request(1, TurnStep.Join, "a"));
+        Note(queue, Request(1, TurnStep.Renew, "a"), TurnRequest.LifetimeMilliseconds);
+        TurnWait wait = new(TurnStep.Renew, began: 0);
+
+        Assert.That(wait.Continues(queue.PlacesAhead(1), now: 0));
+        Assert.That(wait.Step, Is.EqualTo(TurnStep.Join));
+    }
+
+    [Test]
+    public void A_process_waits_only_while_it_gets_closer_to_its_turn()
+    {
+        const int Limit = TurnWait.MaxStandstillMilliseconds;
+        TurnWait wait = new(TurnStep.Join, began: 0);
+
+        Assert.That(wait.Continues(placesAhead: 2, now: 0));
+        Assert.That(wait.Continues(placesAhead: 1, now: Limit));
+        Assert.That(wait.Continues(placesAhead: 1, now: (2 * Limit) - 1));
+        Assert.That(wait.Continues(placesAhead: 1, now: 2 * Limit), Is.False);
+    }
+
+    [Test]
+    public async Task A_turn_outlasts_a_loss()
+    {
+        Turns.Clock = () => 0;
+        await Store.TransactAsync(new Transaction([], [], []) { Turn = Request(1, TurnStep.Join, "n") });
+        await Store.TransactAsync(
+            new Transaction([Conditions.Exists("n")], [], []) { Turn = Request(1, TurnStep.Use) }
         );
+
+        Assert.That(IsFirst(Turns, 1));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_process_that_renews_its_place_for_ever_fails_no_other_call()
+    {
+        await Store.TransactAsync(new Transaction([], [], []) { Turn = Request(1, TurnStep.Join, "n") });
+        Task<int[]> both = Task.WhenAll(Increment(), Increment());
+        while (!both.IsCompleted)
+        {
+            await Store.TransactAsync(new Transaction([], [], []) { Turn = Request(1, TurnStep.Renew, "n") });
+            await Task.Delay(TurnRequest.RenewalMilliseconds);
+        }
+
+        Assert.That(await both, Is.EqualTo([1, 2]));
     }
 
     // One second for each of them would be more than the call's timeout.
@@ -119,12 +201,11 @@ internal sealed class TurnTests : HotKeyFixture
     private static TurnRequest Request(long ticket, TurnStep step, params string[] keys) =>
         new(ticket, step, [.. keys.Select(key => KeyRange.Single(key))]);
 
-    private static void Note(TurnQueue queue, TurnRequest request, bool hasSucceeded = true)
+    private static void Note(TurnQueue queue, TurnRequest request, long milliseconds = 0)
     {
-        queue.Stage(request, hasSucceeded, _ => true);
-        queue.Publish();
+        queue.Stage(request, milliseconds * 1_000_000, _ => true);
+        queue.Publish(milliseconds * 1_000_000);
     }
 
-    private static bool IsFirst(TurnQueue queue, long ticket) =>
-        queue.AwaitTurnAsync(ticket, default).AsTask().IsCompleted;
+    private static bool IsFirst(TurnQueue queue, long ticket) => queue.PlacesAhead(ticket) == 0;
 }

@@ -79,7 +79,7 @@ internal sealed class GroupChecker
         {
             Revision = new Revision(outcome.Revision),
             Succeeded = outcome.Branch == 1,
-            Sum = outcome.Extra,
+            AppliedCount = (int)outcome.Extra,
         };
         Revision[] told = TransactionGroup.RevisionsOf(transactions, result);
         for (int i = 0; i < transactions.Count; i++)

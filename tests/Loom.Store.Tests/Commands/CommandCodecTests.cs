@@ -33,8 +33,8 @@ internal sealed class CommandCodecTests
     private static readonly Gen<RangeQuery> Queries = Gen.Select(
         Ranges,
         Gen.Long.Array[6],
-        Gen.Byte,
-        Gen.Byte,
+        Gen.Byte[0, 2],
+        Gen.Byte[0, 4],
         Gen.Bool,
         Gen.Bool,
         (range, numbers, order, target, keys, count) =>
@@ -55,8 +55,8 @@ internal sealed class CommandCodecTests
 
     private static readonly Gen<Compare> Compares = Gen.Select(
         Ranges,
-        Gen.Int,
-        Gen.Int,
+        Gen.Int[0, 5],
+        Gen.Int[0, 3],
         Gen.Long,
         Bytes,
         (range, target, result, number, value) =>
@@ -80,7 +80,8 @@ internal sealed class CommandCodecTests
             Compares.Array[0, 3],
             Operations(depth).Array[0, 3],
             Operations(depth).Array[0, 3],
-            (compares, success, failure) => new Transaction(compares, success, failure)
+            Gen.Enum<BacklogRole>(),
+            (compares, success, failure, role) => new Transaction(compares, success, failure) { BacklogRole = role }
         );
 
     private static readonly Gen<string> Names = Gen.String[0, 30];
@@ -154,6 +155,41 @@ internal sealed class CommandCodecTests
             iter: 3000,
             threads: 1
         );
+
+    [Test]
+    public void A_client_sends_the_bytes_that_the_log_stores() =>
+        Transactions(3)
+            .Sample(
+                transaction =>
+                {
+                    ReadOnlyMemory<byte> sent = OperationWriter.Encode(new NestedOperation(transaction));
+                    Transaction arrived = ((NestedOperation)OperationReader.Decode(sent)).Transaction;
+
+                    // Only the envelopes differ: [ tag, body ] and [ format, kind, body ].
+                    return CommandWriter
+                        .Encode(new TransactionCommand(arrived))
+                        .AsSpan(3)
+                        .SequenceEqual(sent.Span[2..]);
+                },
+                iter: 500,
+                threads: 1
+            );
+
+    [Test]
+    public void A_client_s_request_is_decoded_only_up_to_the_limit_of_operations()
+    {
+        Operation full = Nest(new ConflictOperation(), OperationLimits.MaxOperations);
+        Assert.That(() => OperationReader.Decode(OperationWriter.Encode(full)), Throws.Nothing);
+
+        ReadOnlyMemory<byte> tooMany = OperationWriter.Encode(Nest(Nest(new ConflictOperation(), 1000), 500));
+        long allocated = Allocation.Of(() =>
+            Assert.That(() => OperationReader.Decode(tooMany), Throws.TypeOf<CommandFormatException>())
+        );
+        Assert.That(allocated, Is.LessThan(OperationLimits.MaxOperations * 64));
+
+        static NestedOperation Nest(Operation inner, int count) =>
+            new(new([], [.. Enumerable.Repeat(inner, count)], []));
+    }
 
     [Test]
     public void The_fields_of_a_put_arrive()

@@ -140,7 +140,10 @@ internal static class EtcdError
             LoomErrorCode.InvalidMember => (StatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
             LoomErrorCode.MembershipRefused or LoomErrorCode.FeatureNotSupported => (StatusCode.FailedPrecondition, ""),
             LoomErrorCode.Corruption or LoomErrorCode.CorruptAlarm => (StatusCode.DataLoss, Corrupt),
-            LoomErrorCode.NoSpace => (StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
+            LoomErrorCode.NoSpace or LoomErrorCode.BacklogFull => (
+                StatusCode.ResourceExhausted,
+                "etcdserver: mvcc: database space exceeded"
+            ),
             >= LoomErrorCode.AuthenticationRequired and <= LoomErrorCode.AuthLimitExceeded => AuthWords(code),
             LoomErrorCode.CannotOpen
             or LoomErrorCode.TargetExists

@@ -104,12 +104,7 @@ internal static class RequestTranslation
     /// Converts a transaction. <paramref name="maxOperations"/> limits the longest of its three lists (conditions,
     /// success and failure), and a nested transaction may use what its parent has left of that limit.
     /// </summary>
-    public static Transaction Txn(
-        Wire.TxnRequest request,
-        int maxOperations,
-        long maxBytes = 0,
-        bool isLoomClient = false
-    )
+    public static Transaction Txn(Wire.TxnRequest request, int maxOperations, long maxBytes = 0)
     {
         int used = Math.Max(request.Compare.Count, Math.Max(request.Success.Count, request.Failure.Count));
         if (used > maxOperations)
@@ -126,9 +121,9 @@ internal static class RequestTranslation
         }
 
         return new Transaction(
-            Compares(request.Compare, isLoomClient),
-            Operations(request.Success, maxOperations - used, isLoomClient),
-            Operations(request.Failure, maxOperations - used, isLoomClient)
+            Compares(request.Compare),
+            Operations(request.Success, maxOperations - used),
+            Operations(request.Failure, maxOperations - used)
         )
         {
             MaxBytes = maxBytes,
@@ -155,11 +150,7 @@ internal static class RequestTranslation
         return true;
     }
 
-    private static List<Operation> Operations(
-        RepeatedField<Wire.RequestOp> operations,
-        int maxOperations,
-        bool isLoomClient
-    )
+    private static List<Operation> Operations(RepeatedField<Wire.RequestOp> operations, int maxOperations)
     {
         List<Operation> list = new(operations.Count);
         foreach (Wire.RequestOp operation in operations)
@@ -171,12 +162,11 @@ internal static class RequestTranslation
                     Wire.RequestOp.RequestOneofCase.RequestPut => Put(operation.RequestPut),
                     Wire.RequestOp.RequestOneofCase.RequestDeleteRange => Delete(operation.RequestDeleteRange),
                     Wire.RequestOp.RequestOneofCase.RequestTxn => new NestedOperation(
-                        Txn(operation.RequestTxn, maxOperations, isLoomClient: isLoomClient)
+                        Txn(operation.RequestTxn, maxOperations)
                     ),
 
-                    // For an empty operation etcd says "key not found". Loom's own client uses it for a
-                    // ConflictOperation.
-                    _ => isLoomClient ? new ConflictOperation() : throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
+                    // For an empty operation etcd says "key not found".
+                    _ => throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
                 }
             );
         }
@@ -184,17 +174,12 @@ internal static class RequestTranslation
         return list;
     }
 
-    private static List<Compare> Compares(RepeatedField<Wire.Compare> compares, bool isLoomClient)
+    private static List<Compare> Compares(RepeatedField<Wire.Compare> compares)
     {
         List<Compare> list = new(compares.Count);
         foreach (Wire.Compare compare in compares)
         {
-            if (isLoomClient && (CompareTarget)compare.Target == Compare.CountTarget)
-            {
-                KeyRange keys = Keys(compare.Key, compare.RangeEnd);
-                list.Add(new Compare(keys, Compare.CountTarget, (CompareOperator)compare.Result, compare.Version));
-            }
-            else if (Translate(compare) is { } translated)
+            if (Translate(compare) is { } translated)
             {
                 list.Add(translated);
             }

@@ -27,6 +27,11 @@ internal static class ResponseTranslation
             throw ReadsLost(result.Revision);
         }
 
+        return Put(result, header);
+    }
+
+    private static Wire.PutResponse Put(PutResult result, Wire.ResponseHeader header)
+    {
         Wire.PutResponse response = new() { Header = header };
         if (result.Previous is { } previous)
         {
@@ -47,8 +52,25 @@ internal static class ResponseTranslation
             throw ReadsLost(result.Revision);
         }
 
+        return Delete(result, header);
+    }
+
+    private static Wire.DeleteRangeResponse Delete(DeleteResult result, Wire.ResponseHeader header)
+    {
         Wire.DeleteRangeResponse response = new() { Header = header, Deleted = result.DeletedCount };
         Fill(response.PrevKvs, result.Previous);
+        return response;
+    }
+
+    /// <summary>Converts the result of a transaction for etcd's clients, which expect a result for each operation.</summary>
+    public static Wire.TxnResponse Txn(Wire.TxnRequest request, TransactionResult result, Wire.ResponseHeader header)
+    {
+        Wire.TxnResponse response = Txn(result, header);
+        if (result.WasConfirmedByRetry)
+        {
+            FillDeduplicated(response, result.Succeeded ? request.Success : request.Failure, result.Revision);
+        }
+
         return response;
     }
 
@@ -57,25 +79,18 @@ internal static class ResponseTranslation
     /// nested transaction's header is empty. For Loom.Client, <paramref name="header"/> is null, and nested
     /// transactions have their revisions.
     /// </summary>
-    public static Wire.TxnResponse Txn(Wire.TxnRequest request, TransactionResult result, Wire.ResponseHeader? header)
+    public static Wire.TxnResponse Txn(TransactionResult result, Wire.ResponseHeader? header)
     {
         Wire.TxnResponse response = new() { Header = header, Succeeded = result.Succeeded };
-        if (result.WasConfirmedByRetry)
-        {
-            FillDeduplicated(response, result.Succeeded ? request.Success : request.Failure, result.Revision);
-            return response;
-        }
-
-        RepeatedField<Wire.RequestOp> operations = result.Succeeded ? request.Success : request.Failure;
         for (int i = 0; i < result.Results.Count; i++)
         {
-            response.Responses.Add(Operation(operations[i], result.Results[i], isEtcd: header is not null));
+            response.Responses.Add(Operation(result.Results[i], isEtcd: header is not null));
         }
 
         return response;
     }
 
-    private static Wire.ResponseOp Operation(Wire.RequestOp request, OperationResult result, bool isEtcd)
+    private static Wire.ResponseOp Operation(OperationResult result, bool isEtcd)
     {
         switch (result)
         {
@@ -84,14 +99,11 @@ internal static class ResponseTranslation
                 Fill(response, range);
                 return new Wire.ResponseOp { ResponseRange = response };
             case PutResult put:
-                return new Wire.ResponseOp { ResponsePut = Put(request.RequestPut, put, RevisionOnly(put.Revision)) };
+                return new Wire.ResponseOp { ResponsePut = Put(put, RevisionOnly(put.Revision)) };
             case DeleteResult delete:
-                return new Wire.ResponseOp
-                {
-                    ResponseDeleteRange = Delete(request.RequestDeleteRange, delete, RevisionOnly(delete.Revision)),
-                };
+                return new Wire.ResponseOp { ResponseDeleteRange = Delete(delete, RevisionOnly(delete.Revision)) };
             case TransactionResult nested:
-                Wire.TxnResponse inner = Txn(request.RequestTxn, nested, isEtcd ? new Wire.ResponseHeader() : null);
+                Wire.TxnResponse inner = Txn(nested, isEtcd ? new Wire.ResponseHeader() : null);
                 inner.Header ??= RevisionOnly(nested.Revision);
                 return new Wire.ResponseOp { ResponseTxn = inner };
             default:

@@ -254,13 +254,12 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         {
             try
             {
-                // IsGrowth replaces the condition that the entry is missing, because it implies that.
-                Compare[] marked = [Backlog.IsGrowth(((PutOperation)writes[0]).Key), guards[0], .. guards.AsSpan(2)];
-                TransactionResult result = await SendAsync(entry, marked, writes, own).ConfigureAwait(false);
+                TransactionResult result = await SendAsync(entry, guards, writes, own, BacklogRole.Growth)
+                    .ConfigureAwait(false);
                 held.Worker.IsShortOfSpace = false;
                 return result;
             }
-            catch (LoomException refusal) when (Backlog.IsNoRoom(refusal))
+            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.BacklogFull)
             {
                 held.Worker.IsShortOfSpace = true;
                 if (entry is not ({ Attempts: > 0 } or { Progress.IsEmpty: false }))
@@ -270,7 +269,7 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
             }
         }
 
-        return await SendAsync(entry, guards, writes, own).ConfigureAwait(false);
+        return await SendAsync(entry, guards, writes, own, BacklogRole.Worker).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -282,14 +281,15 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         StepRecord entry,
         Compare[] guards,
         Operation[] writes,
-        Transaction own
+        Transaction own,
+        BacklogRole role
     )
     {
         while (true)
         {
             try
             {
-                (TransactionResult? result, bool inDoubt) = await held.SendAsync(guards, writes, own, default)
+                (TransactionResult? result, bool inDoubt) = await held.SendAsync(guards, writes, own, role, default)
                     .ConfigureAwait(false);
                 if (result is not null)
                 {
@@ -310,7 +310,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
                     };
                 }
             }
-            catch (LoomException refusal) when (JobRunner.CanBeMended(refusal) && !Backlog.IsNoRoom(refusal))
+            catch (LoomException refusal)
+                when (JobRunner.CanBeMended(refusal) && refusal.Code != LoomErrorCode.BacklogFull)
             {
                 await Task.Delay(IdempotentRetry.AfterRefusal, held.Token).ConfigureAwait(false);
             }

@@ -282,6 +282,7 @@ internal sealed class HeldJob : IAsyncDisposable
     /// </param>
     /// <param name="writes">The writes of the job.</param>
     /// <param name="own">The caller's writes, with the conditions that protect what the caller has read.</param>
+    /// <param name="role">How much of the quota the writes may fill.</param>
     /// <param name="token">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <returns>
     /// The result, which has not succeeded if a condition of the caller has failed, and is null if a guard may have
@@ -291,6 +292,7 @@ internal sealed class HeldJob : IAsyncDisposable
         Compare[] guards,
         IReadOnlyList<Operation> writes,
         Transaction own,
+        BacklogRole role,
         CancellationToken token
     )
     {
@@ -302,11 +304,12 @@ internal sealed class HeldJob : IAsyncDisposable
         // something that the caller has read.
         Operation[] otherwise = own.Compares.Count == 0 ? [] : [new NestedOperation(new(guards, [], []))];
         Transaction whole = isShared
-            ? new(guards, writes, []) { History = lease.History }
+            ? new(guards, writes, []) { History = lease.History, BacklogRole = role }
             : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise)
             {
                 History = lease.History,
                 Turn = own.Turn,
+                BacklogRole = role,
             };
         ValueTask<TransactionResult> TryAsync() =>
             new(isShared ? Worker.Shared.RunAsync(whole).WaitAsync(token) : Store.TransactAsync(whole, null, token));
@@ -449,7 +452,13 @@ internal sealed class HeldJob : IAsyncDisposable
                 // The caller's writes may enqueue jobs. The condition on the claim shows the replica that a worker
                 // sends them, so they may use the reserved part of the quota (rule J5).
                 Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
-                (TransactionResult? result, bool inDoubt) = await SendAsync(guards, writes, own, token)
+                (TransactionResult? result, bool inDoubt) = await SendAsync(
+                        guards,
+                        writes,
+                        own,
+                        BacklogRole.Worker,
+                        token
+                    )
                     .ConfigureAwait(false);
                 wasInDoubt |= inDoubt;
                 if ((result ?? await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false)) is { } found)

@@ -35,6 +35,7 @@ internal sealed class JobRunner(
     public static bool CanBeMended(LoomException exception) =>
         exception.Code
             is LoomErrorCode.NoSpace
+                or LoomErrorCode.BacklogFull
                 or LoomErrorCode.CorruptAlarm
                 or LoomErrorCode.TooManyLeases
                 or LoomErrorCode.AuthRevisionOld;

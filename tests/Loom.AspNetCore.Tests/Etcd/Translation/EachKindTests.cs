@@ -23,11 +23,15 @@ internal sealed class EachKindTests
             request.Success.Add(operation);
         }
 
-        request.Success.Add(new Wire.RequestOp());
-
+        // etcd has no operation that aborts a transaction.
         Assert.That(
-            RequestTranslation.Txn(request, 128, isLoomClient: true).Success.Select(operation => operation.GetType()),
-            Is.EquivalentTo(Kinds.Of(typeof(Operation)).Select(operation => operation.GetType()))
+            RequestTranslation.Txn(request, 128).Success.Select(operation => operation.GetType()),
+            Is.EquivalentTo(
+                Kinds
+                    .Of(typeof(Operation))
+                    .Where(operation => operation is not ConflictOperation)
+                    .Select(operation => operation.GetType())
+            )
         );
     }
 

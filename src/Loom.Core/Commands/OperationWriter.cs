@@ -1,0 +1,176 @@
+using System.Buffers;
+using Loom.Store.Model;
+using MessagePack;
+
+namespace Loom.Store.Commands;
+
+/// <summary>
+/// Encodes operations as MessagePack. A client sends the same bytes that the log stores, so a new flag or field is added
+/// here and in <see cref="OperationReader"/>, and then works on each kind of store (rule P9).
+/// </summary>
+/// <remarks>
+/// <code>
+/// put         = [ flags, key, value, lease ]
+///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
+///               An optional fifth field has the indexed values.
+/// delete      = [ flags, start, end ]                               flags: 1 previous pairs
+/// transaction = [ [compare…], [operation…], [operation…] ]
+///               An optional fourth field has its role in a backlog.
+///               The outermost one may then have two more fields: whether it is a group, and nil or a turn.
+/// operation   = [ tag, body ]
+///               tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
+/// turn        = [ ticket, step, [ start, end, … ] ]
+/// compare     = [ target, result, start, end, number, value ]
+/// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]
+///               flags: 1 keys only, 2 count only, 4 skips the count
+/// </code>
+/// </remarks>
+internal static class OperationWriter
+{
+    /// <summary>Encodes an operation for a client's request, into memory of its own.</summary>
+    public static ReadOnlyMemory<byte> Encode(Operation operation)
+    {
+        const int FieldBytes = 64;
+        int dataBytes = operation switch
+        {
+            PutOperation put => put.Key.Length + put.Value.Length + put.IndexedValues.Length,
+            RangeOperation { Query.Range: var range } => range.Start.Length + range.End.Length,
+            _ => 512,
+        };
+        ArrayBufferWriter<byte> buffer = new(dataBytes + FieldBytes);
+        MessagePackWriter writer = new(buffer);
+        WriteTagged(ref writer, operation, isOutermost: true);
+        writer.Flush();
+        return buffer.WrittenMemory;
+    }
+
+    public static void Write(ref MessagePackWriter writer, PutOperation put)
+    {
+        writer.WriteArrayHeader(put.IndexedValues.IsEmpty ? 4 : 5);
+        writer.Write(
+            (put.IncludePrevious ? 1 : 0) | (put.KeepValue ? 2 : 0) | (put.KeepLease ? 4 : 0) | (put.Adds ? 8 : 0)
+        );
+        writer.Write(put.Key.Span);
+        writer.Write(put.Value.Span);
+        writer.Write(put.Lease.Number);
+        if (!put.IndexedValues.IsEmpty)
+        {
+            writer.Write(put.IndexedValues.Span);
+        }
+    }
+
+    public static void Write(ref MessagePackWriter writer, DeleteOperation delete)
+    {
+        writer.WriteArrayHeader(3);
+        writer.Write(delete.IncludePrevious ? 1 : 0);
+        Write(ref writer, delete.Range);
+    }
+
+    private static void Write(ref MessagePackWriter writer, KeyRange range)
+    {
+        writer.Write(range.Start.Span);
+        writer.Write(range.End.Span);
+    }
+
+    public static void Write(ref MessagePackWriter writer, Transaction transaction, bool isOutermost)
+    {
+        bool hasMore = isOutermost && (transaction.IsGroup || transaction.Turn is not null);
+        bool hasBacklogRole = hasMore || transaction.BacklogRole != BacklogRole.None;
+        writer.WriteArrayHeader(3 + (hasBacklogRole ? 1 : 0) + (hasMore ? 2 : 0));
+        writer.WriteArrayHeader(transaction.Compares.Count);
+        foreach (Compare compare in transaction.Compares.Each())
+        {
+            writer.WriteArrayHeader(6);
+            writer.Write((int)compare.Target);
+            writer.Write((int)compare.Operator);
+            Write(ref writer, compare.Range);
+            writer.Write(compare.Number);
+            writer.Write(compare.Value.Span);
+        }
+
+        Write(ref writer, transaction.Success);
+        Write(ref writer, transaction.Failure);
+        if (hasBacklogRole)
+        {
+            writer.Write((int)transaction.BacklogRole);
+        }
+
+        if (hasMore)
+        {
+            writer.Write(transaction.IsGroup);
+            Write(ref writer, transaction.Turn);
+        }
+    }
+
+    private static void Write(ref MessagePackWriter writer, TurnRequest? turn)
+    {
+        if (turn is null)
+        {
+            writer.WriteNil();
+            return;
+        }
+
+        writer.WriteArrayHeader(3);
+        writer.Write(turn.Ticket);
+        writer.Write((int)turn.Step);
+        writer.WriteArrayHeader(2 * turn.Keys.Count);
+        foreach (KeyRange key in turn.Keys)
+        {
+            Write(ref writer, key);
+        }
+    }
+
+    private static void Write(ref MessagePackWriter writer, IReadOnlyList<Operation> operations)
+    {
+        writer.WriteArrayHeader(operations.Count);
+        foreach (Operation operation in operations.Each())
+        {
+            WriteTagged(ref writer, operation, isOutermost: false);
+        }
+    }
+
+    private static void WriteTagged(ref MessagePackWriter writer, Operation operation, bool isOutermost)
+    {
+        writer.WriteArrayHeader(2);
+        switch (operation)
+        {
+            case PutOperation put:
+                writer.Write(1);
+                Write(ref writer, put);
+                break;
+            case DeleteOperation delete:
+                writer.Write(2);
+                Write(ref writer, delete);
+                break;
+            case RangeOperation range:
+                writer.Write(3);
+                Write(ref writer, range.Query);
+                break;
+            case ConflictOperation:
+                writer.Write(5);
+                writer.WriteNil();
+                break;
+            case NestedOperation nested:
+                writer.Write(4);
+                Write(ref writer, nested.Transaction, isOutermost);
+                break;
+            default:
+                throw new ArgumentOutOfRangeException(nameof(operation));
+        }
+    }
+
+    private static void Write(ref MessagePackWriter writer, RangeQuery query)
+    {
+        writer.WriteArrayHeader(11);
+        writer.Write((query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0) | (query.SkipsCount ? 4 : 0));
+        Write(ref writer, query.Range);
+        writer.Write(query.Limit);
+        writer.Write(query.Revision.Number);
+        writer.Write((byte)query.SortOrder);
+        writer.Write((byte)query.SortTarget);
+        writer.Write(query.MinModRevision.Number);
+        writer.Write(query.MaxModRevision.Number);
+        writer.Write(query.MinCreateRevision.Number);
+        writer.Write(query.MaxCreateRevision.Number);
+    }
+}
