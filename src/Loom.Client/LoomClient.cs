@@ -7,6 +7,7 @@ using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
+using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Loom.Store.Transactions;
 using Wire = Loom.Client.Protos.Etcd;
@@ -85,6 +86,8 @@ public sealed class LoomClient : ILoomStore
     bool ILoomStore.IsView => calls.IsView;
 
     Meter? ILoomStore.Meter => calls.Core.Meter;
+
+    DroppedErrors ILoomStore.DroppedErrors => calls.Core.Settings.DroppedErrors;
 
     ILoomStore ILoomKeys.Unfenced => this;
 

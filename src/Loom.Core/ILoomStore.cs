@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 
 namespace Loom;
@@ -71,6 +72,9 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// The meter for the metrics of code that runs on this store, or null if the store measures nothing.
     /// </summary>
     internal Meter? Meter { get; }
+
+    /// <summary>Takes the errors that code on this store does not pass on. It works on a closed store too.</summary>
+    internal DroppedErrors DroppedErrors { get; }
 
     /// <summary>Streams the changes of a range of keys, with their values as bytes.</summary>
     /// <param name="range">The keys to watch, for example <c>KeyRange.Prefix("config/")</c>.</param>

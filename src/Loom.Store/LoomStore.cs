@@ -2,9 +2,11 @@ using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Loom.Raft;
 using Loom.Store.Access;
+using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom;
 
@@ -105,6 +107,8 @@ public sealed partial class LoomStore : ILoomReplica
     bool ILoomStore.IsView => !Access.Trusts;
 
     Meter? ILoomStore.Meter => Replica.Meter;
+
+    DroppedErrors ILoomStore.DroppedErrors => IsOpen ? Replica.DroppedErrors : new(NullLogger.Instance);
 
     ILoomStore ILoomKeys.Unfenced => this;
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 
 namespace Loom.TestSupport;
@@ -38,6 +39,8 @@ public class ForwardingStore(ILoomReplica inner) : ILoomReplica
     bool ILoomStore.IsView => false;
 
     Meter? ILoomStore.Meter => inner.Meter;
+
+    DroppedErrors ILoomStore.DroppedErrors => inner.DroppedErrors;
 
     public Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,

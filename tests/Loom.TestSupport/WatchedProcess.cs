@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Loom.Store.Diagnostics;
 using NUnit.Framework;
 
 namespace Loom.TestSupport;
@@ -67,6 +68,10 @@ internal class WatchedProcess : IDisposable
         if (line is not null)
         {
             lines.Enqueue(line);
+            if (line.Contains(DroppedErrors.Mark, StringComparison.Ordinal))
+            {
+                FailsOnDroppedBugsAttribute.Report(line);
+            }
         }
     }
 

@@ -114,7 +114,11 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
             asked.Remove(id);
 
             // Asking fails if the member was removed meanwhile, or the store closes.
-            if (response.Exception is null && response.IsCompletedSuccessfully)
+            if (response.Exception?.InnerException is { } error)
+            {
+                store.DroppedErrors.Note(error, "read a member's numbers for the dashboard");
+            }
+            else if (response.IsCompletedSuccessfully)
             {
                 stats[id] = response.Result;
             }
@@ -127,9 +131,10 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         {
             return DashboardJobs.Workers(store);
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // A member that serves no reads must still show the map, which then says what is wrong.
+            store.DroppedErrors.Note(error, "list the workers for the dashboard");
             return null;
         }
     }

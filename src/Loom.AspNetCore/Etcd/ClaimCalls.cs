@@ -92,10 +92,11 @@ internal static class ClaimCalls
                 await line.LeaveAsync(claim, CancellationToken.None);
             }
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // The claim has ended already, or will expire with its lease. The caller gets the error that ended the
             // call.
+            store.DroppedErrors.Note(error, "give up a claim on a lock");
         }
     }
 }

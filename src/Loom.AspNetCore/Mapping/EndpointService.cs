@@ -102,8 +102,9 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
             {
                 return await store.HasUsersAsync(stop).ConfigureAwait(false);
             }
-            catch (LoomException)
+            catch (LoomException error)
             {
+                store.DroppedErrors.Note(error, "check whether users are enabled");
                 await Task.Delay(Pause, stop).ConfigureAwait(false);
             }
         }

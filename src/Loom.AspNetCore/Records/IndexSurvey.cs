@@ -33,9 +33,10 @@ internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsCo
 
             return new(Describe(store, time, maps), isComplete && names.Count <= MaxMaps);
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // The replica cannot be read. Do not fail the report, because its other findings say why.
+            store.DroppedErrors.Note(error, "inspect the indexes");
             return new([], IsComplete: true);
         }
     }

@@ -38,9 +38,10 @@ internal static class PrefixSurvey
                 )
                 : null;
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // Do not fail the report, because its other findings say why the replica cannot be read.
+            store.DroppedErrors.Note(error, "find the largest prefix");
             return null;
         }
     }

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Text.Json;
 using Loom.Platform;
 using Loom.Platform.Tls;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -23,6 +24,8 @@ internal sealed class ClientSettings(LoomClientOptions options)
     public JsonSerializerOptions? JsonOptions { get; } = options.JsonOptions;
 
     public ILogger Log { get; } = options.LoggerFactory?.CreateLogger("Loom.Client") ?? NullLogger.Instance;
+
+    public DroppedErrors DroppedErrors => field ??= new(Log);
 
     /// <summary>
     /// True if the client serves one command of the <c>loom</c> command line. Such a client tries the endpoints in

@@ -59,4 +59,5 @@ internal static class StoreEvents
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));
     public static readonly EventId Erased = new(3052, nameof(Erased));
     public static readonly EventId RecordFileDeleted = new(3053, nameof(RecordFileDeleted));
+    public static readonly EventId ErrorDropped = new(3062, nameof(ErrorDropped));
 }

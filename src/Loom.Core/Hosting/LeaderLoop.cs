@@ -219,6 +219,7 @@ internal sealed class LeaderLoop(
             when (exception is LoomException or ObjectDisposedException or OperationCanceledException)
         {
             // This member serves no reads, so its leadership is as good as lost.
+            store.DroppedErrors.Note(exception, "read the candidates of an election");
             return Task.CompletedTask;
         }
 

@@ -178,6 +178,7 @@ internal sealed class LockQueue
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
+            store.DroppedErrors.Note(exception, "read what blocks a lock");
             return null;
         }
     }

@@ -233,6 +233,7 @@ internal sealed class RenewedLease : IAsyncDisposable
                 ) { }
             catch (LoomException exception)
             {
+                store.DroppedErrors.Note(exception, "revoke a lease");
                 IsRevoked = exception.Code == LoomErrorCode.LeaseNotFound;
                 return !exception.MayRetryIfIdempotent;
             }

@@ -189,6 +189,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             when (unsaved is LoomException or OperationCanceledException or ObjectDisposedException)
         {
             // The stored state is still right: at worst the last batch is offered again.
+            process.Store.DroppedErrors.Note(unsaved, "save the state of a subscription");
         }
     }
 

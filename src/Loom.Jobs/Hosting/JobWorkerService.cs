@@ -52,8 +52,12 @@ internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services,
                 foreach ((string kind, int version) in handlers.Versions.Where(one => one.Value > 1))
                 {
                     // We can ignore an error, because a job that is not woken here still runs when its wait ends.
-                    await Jobs.WakeOlderAsync(kind, version, stop.Token)
-                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await Jobs
+                        .Store.DroppedErrors.AwaitAsync(
+                            Jobs.WakeOlderAsync(kind, version, stop.Token),
+                            "wake the jobs of an older version"
+                        )
+                        .ConfigureAwait(false);
                 }
 
                 NoteBegun();

@@ -53,9 +53,10 @@ internal static class QueueSurvey
 
             return queues;
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // The other metrics and findings say why the replica cannot be read, so this error must not suppress them.
+            store.DroppedErrors.Note(error, "inspect the job queues");
             return [];
         }
     }

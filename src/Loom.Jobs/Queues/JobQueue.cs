@@ -67,7 +67,7 @@ public sealed partial class JobQueue
 
     private SharedEntries Shared => LazyInitializer.EnsureInitialized(ref field, () => new(run));
 
-    private ILoomStore Store => store ?? throw new InvalidOperationException("This call needs a store.");
+    internal ILoomStore Store => store ?? throw new InvalidOperationException("This call needs a store.");
 
     /// <summary>Returns the names of all queues in the store that have a job, a schedule or a worker.</summary>
     public static Task<IReadOnlyList<string>> ListNamesAsync(

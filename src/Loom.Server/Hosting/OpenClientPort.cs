@@ -24,9 +24,10 @@ internal static class OpenClientPort
         {
             return Warning(settings.ListenClientUrls, settings.ClientTls, await store.HasUsersAsync(cancellationToken));
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // The leader was lost just now. A warning is not worth a retry.
+            store.DroppedErrors.Note(error, "check whether users are enabled");
             return null;
         }
     }

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Platform;
+using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -92,7 +93,9 @@ internal sealed class EventKeeper : IAsyncDisposable
     {
         Cluster.Dispose();
         stopping.Set();
-        await running.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await new DroppedErrors(log)
+            .AwaitAsync(running.WaitAsync(Timeout), "keep the events of this member")
+            .ConfigureAwait(false);
         isAbandoned = true;
     }
 

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Maintenance;
 
@@ -13,7 +14,8 @@ namespace Loom.Store.Maintenance;
 internal sealed class AuditNotes(
     IRaftNode node,
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
-    TimeProvider time
+    TimeProvider time,
+    DroppedErrors dropped
 )
 {
     /// <summary>
@@ -93,6 +95,7 @@ internal sealed class AuditNotes(
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
+            dropped.Note(exception, "write a note to the audit feed");
             return false;
         }
     }

@@ -106,9 +106,10 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
         leaseWarning = new LeaseWarning(log);
         tokens = new TokenTask(machine, options.AuthTokenTimeToLive, propose, CatchUpAsync, log);
-        offers = new OfferTask(node, machine);
+        DroppedErrors dropped = new(log);
+        offers = new OfferTask(node, machine, dropped);
         erasure = new Erasure(node, machine, log);
-        Notes = new AuditNotes(node, propose, time);
+        Notes = new AuditNotes(node, propose, time, dropped);
         ending = closing.Token;
 
         // Even an idle member must check the tokens six times within their TTL.

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Maintenance;
 
@@ -8,7 +9,7 @@ namespace Loom.Store.Maintenance;
 /// its source. Without a source it offers them to every member, because a member whose applier waits for a record
 /// cannot feed an observer.
 /// </summary>
-internal sealed class OfferTask(IRaftNode node, LoomStateMachine machine)
+internal sealed class OfferTask(IRaftNode node, LoomStateMachine machine, DroppedErrors dropped)
 {
     // Offers are spaced out, because a record that this observer lacks too is requested again and again, until an
     // operator fixes its key.
@@ -51,6 +52,7 @@ internal sealed class OfferTask(IRaftNode node, LoomStateMachine machine)
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             // The state was replaced or closed meanwhile.
+            dropped.Note(exception, "offer records to other members");
         }
     }
 }

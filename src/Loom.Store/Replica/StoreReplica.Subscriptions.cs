@@ -14,9 +14,10 @@ internal sealed partial class StoreReplica
         {
             return isClosed ? [] : SubscriptionSurvey.Of(FirstOf, Time.GetUtcNow());
         }
-        catch (LoomException)
+        catch (LoomException error)
         {
             // The caller's other metrics and findings must still be reported, and they name the cause.
+            DroppedErrors.Note(error, "inspect the subscriptions");
             return [];
         }
 

@@ -70,6 +70,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         Renewals = new LeaseRenewals(ProposeAsync);
         ClientSessions = new ClientSessions(node, options.RequestTimeout);
         ILogger log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");
+        DroppedErrors = new DroppedErrors(log);
         trimming = new IndexTrimming(machine, log);
         maintenance = new MaintenanceLoop(
             node,
@@ -148,6 +149,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     /// <summary>The meter of this replica's metrics, or null if nothing is measured.</summary>
     public Meter? Meter => metrics?.Meter;
+
+    public DroppedErrors DroppedErrors { get; }
 
     public HashQueue Hashes { get; }
 
@@ -305,9 +308,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// Disposes of a part, but stops waiting for it after <see cref="PartTimeout"/>. The part may need the applier's
     /// lock, and the applier may hold that lock while its disk hangs.
     /// </summary>
-    private static async Task DisposeWithTimeoutAsync(IAsyncDisposable part) =>
-        await part.DisposeAsync()
-            .AsTask()
-            .WaitAsync(PartTimeout)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private Task DisposeWithTimeoutAsync(IAsyncDisposable part) =>
+        DroppedErrors.AwaitAsync(part.DisposeAsync().AsTask().WaitAsync(PartTimeout), "finish a background task");
 }

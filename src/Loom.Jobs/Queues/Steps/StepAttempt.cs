@@ -225,7 +225,9 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
             await writing.WaitAsync(CancellationToken.None).ConfigureAwait(false);
 
             // We can ignore an error here, because the write of the attempt's end meets the same error, and handles it.
-            await journal.WriteStepAsync(begun, null).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Held
+                .Store.DroppedErrors.AwaitAsync(journal.WriteStepAsync(begun, null), "record the start of a step")
+                .ConfigureAwait(false);
             writing.Release();
         }
     }

@@ -513,7 +513,7 @@ internal sealed class WorkflowRun
                 Task children = held.IsStopped
                     ? held.Worker.Queue.StopChildrenAsync(held.Id, held.Newest, held.Token)
                     : Task.CompletedTask;
-                await children.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await held.Store.DroppedErrors.AwaitAsync(children, "stop the children of a job").ConfigureAwait(false);
             }
 
             await idle.UntilAsync(seen, null, default).ConfigureAwait(false);

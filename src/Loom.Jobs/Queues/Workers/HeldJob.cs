@@ -411,7 +411,14 @@ internal sealed class HeldJob : IAsyncDisposable
                 await EndAsync(RunEnd.GivenBack, Nothing, CancellationToken.None).ConfigureAwait(false);
             }
         }
-        catch (Exception exception) when (exception is LoomException or InvalidOperationException) { }
+        catch (InvalidOperationException)
+        {
+            // The handler has ended the job just now, or the store is closed.
+        }
+        catch (LoomException exception)
+        {
+            Store.DroppedErrors.Note(exception, "return a job to its queue");
+        }
 
         phase = Phase.Ended;
         if (!Interlocked.Exchange(ref isDisposed, true))

@@ -65,6 +65,7 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
             // We only retry here. The next claim meets the same error, and reports it.
             catch (Exception exception)
             {
+                store.DroppedErrors.Note(exception, "register a worker");
                 bool isTransient = exception is LoomException { MayRetryIfIdempotent: true };
                 await Task.Delay(isTransient ? IdempotentRetry.Pause : IdempotentRetry.AfterRefusal, stop)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

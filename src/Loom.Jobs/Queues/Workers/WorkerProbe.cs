@@ -55,6 +55,7 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpk
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
+            worker.Store.DroppedErrors.Note(exception, "check whether a worker is idle");
             return DateTimeOffset.MaxValue;
         }
     }

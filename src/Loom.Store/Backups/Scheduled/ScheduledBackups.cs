@@ -69,7 +69,9 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await closing.CancelAsync().ConfigureAwait(false);
-        await running.WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await replica
+            .DroppedErrors.AwaitAsync(running.WaitAsync(CloseTimeout), "run the backup schedule")
+            .ConfigureAwait(false);
         closing.Dispose();
         meter.Dispose();
     }
