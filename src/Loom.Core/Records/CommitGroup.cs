@@ -1,3 +1,5 @@
+using Loom.Store.Diagnostics;
+
 namespace Loom.Store.Records;
 
 /// <summary>
@@ -49,7 +51,8 @@ internal sealed class CommitGroup(CommitQueue queue)
         if (!HasStarted && Waiting.Count > 0)
         {
             HasStarted = true;
-            ThreadPool.UnsafeQueueUserWorkItem(static group => _ = group.RunAsync(), this, preferLocal: false);
+DroppedErrors errors = Waiting[0].Loop.Store.DroppedErrors;
+            ThreadPool.UnsafeQueueUserWorkItem(group => _ = errors.AwaitAsync(group.RunAsync(), "commit a group of transactions"), this, preferLocal: false);
         }
     }
 

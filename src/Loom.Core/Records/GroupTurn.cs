@@ -136,8 +136,9 @@ internal sealed class GroupTurn : IDisposable
             {
                 return await store.TransactAsync(new Transaction([], [], []) { Turn = request }).ConfigureAwait(false);
             }
-            catch (Exception error) when (error is LoomException or ObjectDisposedException)
+            catch (Exception error)
             {
+                store.DroppedErrors.Note(error, "take or leave a turn at busy keys");
                 return null;
             }
         }

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.TestSupport;
 
 namespace Loom.Client.Tests.Contract;
@@ -83,6 +84,24 @@ internal sealed class BusyKeyContractTests(StoreRole kind) : ContractFixture(kin
         }
 
         Assert.That(runs, Is.LessThan(MaxRuns));
+    }
+
+    // The transactions of a refused group are retried one by one, so no caller would notice a store that refuses all groups.
+    [Test]
+    public async Task A_group_is_applied_in_its_turn_up_to_its_first_failure()
+    {
+        TurnRequest join = new(LeaseIds.Draw(), TurnStep.Join, [All]);
+        Transaction group = TransactionGroup.Of([Insert("a"), Insert("b"), Insert("a"), Insert("c")]);
+
+        TransactionResult joined = await Store.TransactAsync(new Transaction([], [], []) { Turn = join });
+        TransactionResult applied = await Store.TransactAsync(group with { Turn = join with { Step = TurnStep.Use } });
+        TransactionResult late = await Store.TransactAsync(new Transaction([], [], []) { Turn = join with { Step = TurnStep.Renew } });
+
+        Assert.That(joined.PlacesAhead, Is.Zero);
+        Assert.That((applied.AppliedCount, await ShowAllAsync()), Is.EqualTo((2, "a= b=")));
+        Assert.That(late.PlacesAhead, Is.Null);
+
+        Transaction Insert(string name) => new([Conditions.Missing(Key(name))], [new PutOperation(Key(name), default)], []);
     }
 
     private Task<bool> TransferAsync(string from, string to, int amount) =>
