@@ -72,6 +72,8 @@ internal sealed class Simulation
         cluster.Additions.Start();
         cluster.Groups.Start();
         cluster.Observers.Start();
+        TurnTraffic? turns = seed >= Swarm.FirstWithTurns ? new(cluster, new SimRandom(seed).Split("turns")) : null;
+        turns?.Start();
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Nemesis.Start);
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Changes.Start);
         cluster.Scheduler.RunUntil(swarm.SafetyPhase);
@@ -114,6 +116,12 @@ internal sealed class Simulation
 
         cluster.Observers.Demand("everybody");
         Demand(Present(), "everybody");
+        if (turns is not null)
+        {
+            turns.Demand(Present);
+            Demand(Present(), "everybody");
+        }
+
         Settlement settlement = new(cluster);
         if (settlement.IsExpected)
         {
@@ -451,6 +459,7 @@ internal sealed class Simulation
             .. cluster.ApplyLog.Leases.Revisions,
             .. cluster.ApplyLog.Sums.Revisions,
             .. cluster.ApplyLog.Groups.Revisions,
+            .. cluster.ApplyLog.TurnRevisions,
         ];
         cluster.ApplyLog.Groups.CheckState(witness.Range);
         RevisionChecker.Check(cluster.History.Operations, revisions, others);

@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 
 namespace Loom.Simulation.Checkers;
 
@@ -28,6 +29,9 @@ internal sealed class ApplyLog
 
     /// <summary>What groups of transactions did.</summary>
     public GroupChecker Groups { get; } = new();
+
+    /// <summary>The revisions of the updates that callers made in their turns.</summary>
+    public List<long> TurnRevisions { get; } = [];
 
     /// <summary>A payload that no other operation has, on its way to a member.</summary>
     public void Sent(byte[] payload, ClientOperation operation)
@@ -65,6 +69,10 @@ internal sealed class ApplyLog
             Leases.Applied(entry, command, result.Outcome);
             Sums.Applied(command, result.Outcome);
             Groups.Applied(command, result.Outcome);
+            if (command is TransactionCommand { Transaction.Turn.Step: TurnStep.Use } && result.Outcome.Branch == 1)
+            {
+                TurnRevisions.Add(result.Outcome.Revision);
+            }
         }
 
         if (byPayload.TryGetValue(payload, out ClientOperation? operation))

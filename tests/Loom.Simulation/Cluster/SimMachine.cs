@@ -82,6 +82,8 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
     /// <summary>A full disk (S6).</summary>
     public Func<bool> HasSpace { get; init; } = () => true;
 
+    public TurnQueue Turns => machine.Turns;
+
     public IRecordStore Records => machine.Records;
 
     public bool LacksData => HasSpace() && machine.LacksData;

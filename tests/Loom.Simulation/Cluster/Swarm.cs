@@ -44,6 +44,9 @@ internal sealed record Swarm
     /// <summary>From this seed on, every fourth one loses its leader while all disks are slow (<see cref="SlowDisks"/>).</summary>
     public const ulong FirstWithSlowDisks = 7_000_000;
 
+    /// <summary>From this seed on, a caller on each member takes turns at one hot key (X5).</summary>
+    public const ulong FirstWithTurns = 8_000_000;
+
     public DetectorKind Detector { get; init; }
 
     /// <summary>How long a write waits for others to join it, ns. 0: no write shares its entry.</summary>

@@ -142,6 +142,7 @@ internal static partial class MutationTable
         : mutation.StartsWith("S9-", StringComparison.Ordinal) || mutation.StartsWith("L11-", StringComparison.Ordinal)
             ? Swarm.FirstWithDamagedRecords
         : mutation.StartsWith("P7-", StringComparison.Ordinal) ? Swarm.FirstWithSharedEntries
+        : mutation.StartsWith("X5-", StringComparison.Ordinal) ? Swarm.FirstWithTurns
         : mutation is "E2-false-alarms-forgotten" ? Swarm.FirstWithWrongDetectors
         : mutation is "E3-elections-never-stretch" or "L8-heartbeat-response-waits" ? Swarm.FirstWithSlowDisks
         : mutation.StartsWith("G9-", StringComparison.Ordinal) ? Swarm.FirstWithLeasedPrefixes
