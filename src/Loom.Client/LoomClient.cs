@@ -182,6 +182,7 @@ public sealed class LoomClient : ILoomStore
             {
                 Counter = written.Counter,
                 AppliedCount = written.AppliedCount,
+                HasRivals = written.HasRivals,
                 PlacesAhead = written.HasPlacesAhead ? written.PlacesAhead : null,
             };
         }

@@ -9,7 +9,7 @@ internal static class BankCommand
     private static readonly Option<string[]> Workloads = Choice(
         "--workloads",
         [.. Workload.All.Select(workload => workload.Name)],
-        "Loading, three lists, and transfers with more and more contention. The last two run in three datacenters, and only on embedded"
+        "Loading, three lists, and transfers with more and more contention. In rival-*, a client competes with the leader. wan-* run in three datacenters. Both run only on embedded"
     );
 
     private static readonly Option<string[]> Systems = Choice(

@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using Loom.Bench.Cluster;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Npgsql;
 
 namespace Loom.Bench.Bank;
@@ -21,13 +24,14 @@ internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? membe
     private BankCallers Callers => callers ?? throw new InvalidOperationException("No bank is open.");
 
     /// <summary>
-    /// The arguments are <c>member</c> and those of <see cref="LibraryNode"/>, or <c>client URL</c>, or
-    /// <c>postgres PORT LOGIC</c>.
+    /// The arguments are <c>member</c> or <c>server URL</c> and then those of <see cref="LibraryNode"/>, or
+    /// <c>client URL</c>, or <c>postgres PORT LOGIC</c>.
     /// </summary>
     public static Task<int> RunAsync(string[] args) =>
         args switch
         {
             ["member", .. var rest] => RunMemberAsync(rest),
+            ["server", var url, .. var rest] => RunServerAsync(url, rest),
             ["client", var url] => RunClientAsync(url),
             ["postgres", var port, var logic] => RunPostgresAsync(port, Enum.Parse<TransferLogic>(logic)),
             _ => throw new ArgumentException($"The arguments '{string.Join(' ', args)}' are unknown.", nameof(args)),
@@ -36,6 +40,28 @@ internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? membe
     private static async Task<int> RunMemberAsync(string[] args)
     {
         await using ILoomReplica store = await LibraryNode.OpenAsync(args, LoomSettings.Apply);
+        return await new BankNode(name => new LoomBank(store, name), store).ServeAsync();
+    }
+
+    /// <summary>Runs an embedded member that also serves clients.</summary>
+    private static async Task<int> RunServerAsync(string url, string[] args)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateBuilder([
+            $"Kestrel:Endpoints:Loom:Url={url}",
+            "hostBuilder:reloadConfigOnChange=false",
+        ]);
+        builder.Logging.ClearProviders();
+        builder
+            .Services.AddLoom(options =>
+            {
+                LibraryNode.Configure(options, args);
+                LoomSettings.Apply(options);
+            })
+            .AddClientEndpoint();
+        await using WebApplication app = builder.Build();
+        app.MapLoom();
+        await app.StartAsync();
+        ILoomReplica store = app.Services.GetRequiredService<ILoomReplica>();
         return await new BankNode(name => new LoomBank(store, name), store).ServeAsync();
     }
 

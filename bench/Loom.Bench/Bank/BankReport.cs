@@ -9,12 +9,14 @@ internal static class BankReport
 {
     public static string Text(BankOptions options, List<BankCell> cells)
     {
-        BankCell[] local = [.. cells.Where(cell => !cell.Workload.IsWan)];
+        BankCell[] local = [.. cells.Where(cell => cell.Workload.HasOneProcess)];
+        BankCell[] rivals = [.. cells.Where(cell => cell.Workload.HasRivalClient)];
         BankCell[] wan = [.. cells.Where(cell => cell.Workload.IsWan)];
         string[] lines =
         [
             .. Introduction(options),
             .. local.Length > 0 ? LocalTable(options, local) : [],
+            .. rivals.Length > 0 ? RivalTable(options, rivals) : [],
             .. wan.Length > 0 ? WanTable(options, wan) : [],
         ];
         return string.Join('\n', lines) + "\n";
@@ -76,6 +78,29 @@ internal static class BankReport
             && other.System is PostgresSystem postgres
             && postgres.Logic == logic
         );
+
+    private static string[] RivalTable(BankOptions options, BankCell[] cells) =>
+        [
+            "",
+            "## A client beside a member",
+            "",
+            Invariant(
+                $"A round lasts {options.Duration.TotalSeconds} s. The leader's process and a process with Loom.Client make transfers through one account at the same time. The last column divides the client's transfers by the member's."
+            ),
+            "",
+            "| workload | callers in each | per second in each round | median | CPU µs | bytes | failed calls | slowest call, ms | client / member |",
+            "|---|---|---|---|---|---|---|---|---|",
+            .. cells.Select(RivalRow),
+        ];
+
+    private static string RivalRow(BankCell cell)
+    {
+        double? slowest = cell.Turns.Max(turn => turn.SlowestMilliseconds);
+        double ratio = cell.Median(turn => turn.Callers[1].PerSecond / turn.Callers[0].PerSecond);
+        return Invariant(
+            $"| {cell.Workload.Title} | {cell.Workload.Callers} | {Figures(cell)} | {slowest:N0} | {ratio:0.00} |"
+        );
+    }
 
     private static string[] WanTable(BankOptions options, BankCell[] cells) =>
         [

@@ -1,4 +1,5 @@
 using Loom.Bench.Cluster;
+using Loom.TestSupport;
 using static System.FormattableString;
 
 namespace Loom.Bench.Bank;
@@ -36,15 +37,20 @@ internal sealed class BankRun(BankOptions options)
         {
             { Operation: BankOperation.Load } => "load",
             { IsWan: true } => "wan",
+            { HasRivalClient: true } => "rival",
             _ => "local",
         };
 
-    private BankSystem CreateSystem(string name, string directory, bool isWan) =>
+    private BankSystem CreateSystem(string name, string directory, Workload workload) =>
         name switch
         {
             "postgres" => new PostgresSystem(directory, TransferLogic.Sql),
             "postgres-csharp" => new PostgresSystem(directory, TransferLogic.CSharp),
-            "embedded" => new EmbeddedSystem(directory, isWan ? options.Wan : null),
+            "embedded" => new EmbeddedSystem(
+                directory,
+                workload.IsWan ? options.Wan : null,
+                workload.HasRivalClient ? Invariant($"http://127.0.0.1:{FreePorts.Take()}") : null
+            ),
             "client" => new ClientSystem(directory),
             _ => throw new ArgumentOutOfRangeException(nameof(name)),
         };
@@ -54,7 +60,7 @@ internal sealed class BankRun(BankOptions options)
         BankSystem[] systems =
         [
             .. options
-                .Systems.Select(name => CreateSystem(name, Path.Combine(directory, name), workloads[0].IsWan))
+                .Systems.Select(name => CreateSystem(name, Path.Combine(directory, name), workloads[0]))
                 .Where(system => workloads.Any(system.Supports)),
         ];
         try

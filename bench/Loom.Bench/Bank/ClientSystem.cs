@@ -14,7 +14,7 @@ internal sealed class ClientSystem(string root) : BankSystem
 
     protected override IEnumerable<ChildProcess> Processes => nodes.Nodes.Concat(Callers);
 
-    public override bool Supports(Workload workload) => !workload.IsWan;
+    public override bool Supports(Workload workload) => workload.HasOneProcess;
 
     public override async Task StartAsync(CancellationToken token)
     {

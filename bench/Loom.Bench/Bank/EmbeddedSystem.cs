@@ -11,22 +11,36 @@ namespace Loom.Bench.Bank;
 /// The round trips between the members, which then all have callers. Without them, only the leader has callers, as
 /// only PostgreSQL's primary has.
 /// </param>
-internal sealed class EmbeddedSystem(string root, Links? wan) : BankSystem
+/// <param name="clientUrl">If set, the leader serves clients there, and a fourth process calls it too.</param>
+internal sealed class EmbeddedSystem(string root, Links? wan, string? clientUrl) : BankSystem
 {
-    private readonly Members members = new(root, wan);
+    private readonly Members members = new(root, wan, clientUrl);
+    private ChildProcess[] clients = [];
 
     public override string Title => "Loom embedded";
 
     protected override IReadOnlyList<ChildProcess> Callers =>
-        wan is null ? [members.Node(Links.Leader)] : members.Nodes;
+        wan is null ? [members.Node(Links.Leader), .. clients] : members.Nodes;
 
-    protected override IEnumerable<ChildProcess> Processes => members.Nodes;
+    protected override IEnumerable<ChildProcess> Processes => members.Nodes.Concat(clients);
 
     public override bool Supports(Workload workload) => true;
 
-    public override Task StartAsync(CancellationToken token) => members.StartAsync(token);
+    public override async Task StartAsync(CancellationToken token)
+    {
+        await members.StartAsync(token);
+        if (clientUrl is not null)
+        {
+            clients = [ChildProcess.OfRole([BankNode.Role, "client", clientUrl])];
+            await AwaitStartAsync(clients[0], token);
+        }
+    }
 
-    public override ValueTask DisposeAsync() => members.DisposeAsync();
+    public override ValueTask DisposeAsync()
+    {
+        Array.ForEach(clients, client => client.Dispose());
+        return members.DisposeAsync();
+    }
 
     /// <summary>A preferred datacenter would get the leader too, but only after a minute.</summary>
     protected override Task PlaceLeaderAsync(CancellationToken token) =>
@@ -44,7 +58,7 @@ internal sealed class EmbeddedSystem(string root, Links? wan) : BankSystem
         return leader == Links.Leader;
     }
 
-    private sealed class Members(string root, Links? wan) : ConsolePeer(root)
+    private sealed class Members(string root, Links? wan, string? clientUrl) : ConsolePeer(root)
     {
         public override string Name => "Loom embedded";
 
@@ -57,7 +71,7 @@ internal sealed class EmbeddedSystem(string root, Links? wan) : BankSystem
         protected override IEnumerable<string> NodeArguments(int index, int[] ports, string directory) =>
             [
                 BankNode.Role,
-                "member",
+                .. index == Links.Leader && clientUrl is not null ? ["server", clientUrl] : (string[])["member"],
                 directory,
                 Invariant($"{index}"),
                 string.Join(',', ports),

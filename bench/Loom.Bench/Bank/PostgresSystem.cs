@@ -23,7 +23,7 @@ internal sealed class PostgresSystem(string root, TransferLogic logic) : BankSys
 
     /// <summary>The two forms differ only in transfers, so the other workloads run on just one of them.</summary>
     public override bool Supports(Workload workload) =>
-        !workload.IsWan && (logic == TransferLogic.Sql || workload.Operation == BankOperation.Transfer);
+        workload.HasOneProcess && (logic == TransferLogic.Sql || workload.Operation == BankOperation.Transfer);
 
     public override async Task StartAsync(CancellationToken token)
     {

@@ -16,13 +16,15 @@ internal enum BankOperation
 /// <param name="Callers">The concurrent callers in each process that has any.</param>
 /// <param name="Contention">Which accounts a transfer chooses.</param>
 /// <param name="IsWan">True if the members are far apart, and each of them has callers.</param>
+/// <param name="HasRivalClient">True if a client has callers too, at the same time as the embedded leader.</param>
 internal sealed record Workload(
     string Name,
     string Title,
     BankOperation Operation,
     int Callers = 1,
     Contention Contention = default,
-    bool IsWan = false
+    bool IsWan = false,
+    bool HasRivalClient = false
 )
 {
     public const int NewestRecords = 20;
@@ -38,9 +40,28 @@ internal sealed record Workload(
         new("transfer", "transfer, any three", BankOperation.Transfer, 64),
         new("one-hot", "transfer, one among 10", BankOperation.Transfer, 64, new(10, 1)),
         new("all-hot", "transfer, all among 10", BankOperation.Transfer, 64, new(10, 3)),
+        new(
+            "rival-1",
+            "transfer, one record in every commit",
+            BankOperation.Transfer,
+            1,
+            new(1, 1),
+            HasRivalClient: true
+        ),
+        new(
+            "rival-16",
+            "transfer, one record in every commit",
+            BankOperation.Transfer,
+            16,
+            new(1, 1),
+            HasRivalClient: true
+        ),
         new("wan-one", "transfer, one record in every commit", BankOperation.Transfer, 100, new(1, 1), IsWan: true),
         new("wan-hot", "transfer, all among 10", BankOperation.Transfer, 21, new(10, 3), IsWan: true),
     ];
+
+    /// <summary>Whether only one process has callers, so that each system can run the workload.</summary>
+    public bool HasOneProcess => !IsWan && !HasRivalClient;
 
     public bool Writes => Operation is BankOperation.Load or BankOperation.Transfer;
 

@@ -21,37 +21,41 @@ internal static class LibraryNode
     /// <param name="configure">Changes options. Without it, the member has the defaults.</param>
     public static async Task<ILoomReplica> OpenAsync(string[] args, Action<LoomOptions>? configure = null)
     {
+        LoomOptions options = new();
+        Configure(options, args);
+        configure?.Invoke(options);
+        return await LoomStore.OpenAsync(options);
+    }
+
+    /// <summary>Sets the name, the directory and the cluster of a member, from the arguments of <see cref="OpenAsync"/>.</summary>
+    public static void Configure(LoomOptions options, string[] args)
+    {
         int index = int.Parse(args[1], CultureInfo.InvariantCulture);
         string[] ports = args[2].Split(',');
         Wan.Links links = new(Program.Numbers(args.ElementAtOrDefault(3) ?? "0,0,0"));
         bool isWide = links.Milliseconds.Sum() > 0;
-        LoomOptions options = new()
-        {
-            Name = $"n{index + 1}",
-            Datacenter = Datacenters[index],
-            DataDirectory = args[0],
-            PreferredDatacenters = isWide ? [Datacenters[Wan.Links.Leader]] : [],
-            TestPeerDelays = Enumerable
-                .Range(0, isWide ? 3 : 0)
-                .Where(other => other != index)
-                .ToDictionary(
-                    other => Datacenters[other],
-                    other => TimeSpan.FromMilliseconds(links.Between(index, other) / 2.0)
-                ),
-            InitialCluster =
-            [
-                .. Enumerable
-                    .Range(0, 3)
-                    .Select(i => new InitialMember(
-                        $"n{i + 1}",
-                        Datacenters[i],
-                        MemberRole.Voter,
-                        [$"http://127.0.0.1:{ports[i]}"]
-                    )),
-            ],
-        };
-        configure?.Invoke(options);
-        return await LoomStore.OpenAsync(options);
+        options.Name = $"n{index + 1}";
+        options.Datacenter = Datacenters[index];
+        options.DataDirectory = args[0];
+        options.PreferredDatacenters = isWide ? [Datacenters[Wan.Links.Leader]] : [];
+        options.TestPeerDelays = Enumerable
+            .Range(0, isWide ? 3 : 0)
+            .Where(other => other != index)
+            .ToDictionary(
+                other => Datacenters[other],
+                other => TimeSpan.FromMilliseconds(links.Between(index, other) / 2.0)
+            );
+        options.InitialCluster =
+        [
+            .. Enumerable
+                .Range(0, 3)
+                .Select(i => new InitialMember(
+                    $"n{i + 1}",
+                    Datacenters[i],
+                    MemberRole.Voter,
+                    [$"http://127.0.0.1:{ports[i]}"]
+                )),
+        ];
     }
 
     private sealed class LibraryConsole(ILoomReplica store) : INodeConsole

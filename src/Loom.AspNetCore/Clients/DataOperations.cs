@@ -206,6 +206,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             Deduplicated = result.WasConfirmedByRetry,
             Counter = result.Counter,
             AppliedCount = result.AppliedCount,
+            HasRivals = result.HasRivals,
             Txn = ResponseTranslation.Txn(result, header: null),
         };
         if (result.PlacesAhead is { } ahead)

@@ -36,4 +36,7 @@ public sealed record TransactionResult : OperationResult
     /// has come, and null if the caller has no place in the queue.
     /// </summary>
     internal int? PlacesAhead { get; init; }
+
+    /// <summary>Whether a request for a turn has found another process in the queue for its keys.</summary>
+    internal bool HasRivals { get; init; }
 }

@@ -1,4 +1,4 @@
-using Loom.Store.Diagnostics;
+using System.Diagnostics;
 
 namespace Loom.Store.Records;
 
@@ -14,7 +14,9 @@ namespace Loom.Store.Records;
 /// <para>A group ends after one round, unless it had the turn and still lost a conflict. The queue then sorts the calls
 /// that are left into new groups. The lock of the <see cref="CommitQueue"/> guards the properties of a group.</para>
 /// </remarks>
-internal sealed class CommitGroup(CommitQueue queue)
+/// <param name="queue">The queue of the process.</param>
+/// <param name="last">The turn that this process has just had at the group's keys, or null.</param>
+internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
 {
     /// <summary>
     /// The keys that are reserved for this commit group. Other transactions of the process on these keys wait for it.
@@ -48,11 +50,19 @@ internal sealed class CommitGroup(CommitQueue queue)
     /// </summary>
     public void Start()
     {
-        if (!HasStarted && Waiting.Count > 0)
+        if (Waiting is [{ } first, ..])
         {
-            HasStarted = true;
-DroppedErrors errors = Waiting[0].Loop.Store.DroppedErrors;
-            ThreadPool.UnsafeQueueUserWorkItem(group => _ = errors.AwaitAsync(group.RunAsync(), "commit a group of transactions"), this, preferLocal: false);
+            last?.NoteCall();
+            Start(first.Loop.Store, isEarly: false);
+        }
+    }
+
+    /// <summary>Starts to wait for a turn although no call waits yet, if both a call and a rival are expected.</summary>
+    public void StartEarly()
+    {
+        if (last is { ExpectsCall: true, ExpectsRivals: true } && Keys.Count > 0)
+        {
+            Start(last.Store, isEarly: true);
         }
     }
 
@@ -72,34 +82,81 @@ DroppedErrors errors = Waiting[0].Loop.Store.DroppedErrors;
                     .Select(static counted => counted.Key),
             ];
 
-    private async Task RunAsync()
+    private void Start(ILoomStore store, bool isEarly)
     {
-        KeyRange[]? contended = null;
+        if (!HasStarted)
+        {
+            HasStarted = true;
+            ThreadPool.UnsafeQueueUserWorkItem(
+                static work =>
+                    _ = work.Errors.AwaitAsync(work.Group.RunAsync(work.IsEarly), "commit a group of transactions"),
+                (Group: this, Errors: store.DroppedErrors, IsEarly: isEarly),
+                preferLocal: false
+            );
+        }
+    }
+
+    private async Task RunAsync(bool isEarly)
+    {
+        LastTurn? passedOn = null;
         using GroupTurn turn = new();
         try
         {
-            while (queue.BeginRound(this) is var (first, keys))
+            if (isEarly)
             {
-                bool insists = first.Losses >= QueuedCall.FreeLosses;
-                await turn.TakeAsync(first.Loop.Store, keys, insists, () => queue.HasCallers(this))
+                await turn.TakeAsync(last!.Store, last.Keys, insists: true, () => queue.HasCallers(this))
                     .ConfigureAwait(false);
-                bool hasTurn = turn.IsQueued;
-                GroupRound round = new(queue, this, turn);
-                await round.CollectAsync().ConfigureAwait(false);
-                bool hasLost = await round.CommitAsync().ConfigureAwait(false);
-
-                // A write that was already under way when the turn came may still win against the group. The group then
-                // keeps its turn, and runs another round.
-                if (!hasTurn || !hasLost)
+                await last.AwaitCallAsync().ConfigureAwait(false);
+                if (!queue.HasCallers(this))
                 {
-                    contended = hasTurn ? SharedKeys(round.Calls) : null;
-                    break;
+                    passedOn = last.WithoutCall();
+                    return;
                 }
             }
+
+            passedOn = await RunRoundsAsync(turn).ConfigureAwait(false);
         }
         finally
         {
-            queue.Release(this, contended);
+            queue.Release(this, passedOn);
         }
+    }
+
+    /// <summary>Commits the waiting calls. Returns null unless that has taken a turn.</summary>
+    private async Task<LastTurn?> RunRoundsAsync(GroupTurn turn)
+    {
+        bool hasLost = false;
+        while (queue.BeginRound(this) is var (first, keys))
+        {
+            if (!turn.IsQueued || hasLost)
+            {
+                bool insists = first.Losses >= QueuedCall.FreeLosses || last is { ExpectsRivals: true };
+                await turn.TakeAsync(first.Loop.Store, keys, insists, () => queue.HasCallers(this))
+                    .ConfigureAwait(false);
+            }
+
+            bool hasTurn = turn.IsQueued;
+            long began = Stopwatch.GetTimestamp();
+            GroupRound round = new(queue, this, turn);
+            await round.CollectAsync().ConfigureAwait(false);
+            hasLost = await round.CommitAsync().ConfigureAwait(false);
+            if (!hasTurn)
+            {
+                return null;
+            }
+
+            // A write that was already under way when the turn came may still win against the group. The group then
+            // keeps its turn, and runs another round.
+            if (!hasLost)
+            {
+                return new LastTurn(first.Loop.Store, SharedKeys(round.Calls), Stopwatch.GetElapsedTime(began))
+                {
+                    QuietTurns = last is null || turn.HasMetRivals || first.Losses > 0 ? 0 : last.QuietTurns + 1,
+                    ExpectsCall = last is { WasFollowedSoon: true },
+                };
+            }
+        }
+
+        return null;
     }
 }

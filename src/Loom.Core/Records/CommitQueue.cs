@@ -199,18 +199,19 @@ internal sealed class CommitQueue
     /// are started.
     /// </summary>
     /// <param name="group">The group.</param>
-    /// <param name="contended">Keys for which other processes wait too. An empty group keeps them together for a
+    /// <param name="turn">The turn that the group had, or null. An empty group keeps its keys together for a
     /// second. So the next calls on these keys take one turn together, and none sends a transaction out of
     /// turn.</param>
-    public void Release(CommitGroup group, KeyRange[]? contended = null)
+    public void Release(CommitGroup group, LastTurn? turn = null)
     {
         lock (gate)
         {
             Free(group);
-            if (contended is not null)
+            CommitGroup? idle = null;
+            if (turn is not null)
             {
-                CommitGroup idle = new(this);
-                Claim(idle, contended);
+                idle = new(this, turn);
+                Claim(idle, turn.Keys);
                 _ = FreeIfIdleAsync(idle);
             }
 
@@ -219,6 +220,8 @@ internal sealed class CommitQueue
                 SortByAge(group.Waiting);
                 group.Waiting.ConvertAll(Place).ForEach(static next => next.Start());
             }
+
+            idle?.StartEarly();
         }
     }
 

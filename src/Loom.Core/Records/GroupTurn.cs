@@ -34,6 +34,9 @@ internal sealed class GroupTurn : IDisposable
     /// </summary>
     public bool IsQueued => place is not null;
 
+    /// <summary>Whether a request has found another process in the queue for the same keys.</summary>
+    public bool HasMetRivals { get; private set; }
+
     /// <summary>
     /// The request to attach to the commit, so that its success lets the next waiting process write the same keys. It
     /// is null if this commit group has no place among those processes.
@@ -66,6 +69,7 @@ internal sealed class GroupTurn : IDisposable
         do
         {
             result = await own.SendAsync(wait.Step).ConfigureAwait(false);
+            HasMetRivals |= result is { HasRivals: true };
         } while (result is not null && wait.Continues(result.PlacesAhead, Environment.TickCount64) && isWanted());
 
         // A request that has failed may still have taken a place, so the commit must end that place too.

@@ -77,19 +77,15 @@ internal sealed class TurnQueue
         places = [];
     }
 
-    /// <summary>Returns whether a request must go to the log. Otherwise its process needs no place.</summary>
-    public bool NeedsEntry(TurnRequest request) =>
-        request.Step != TurnStep.JoinIfContended || IsContended(request.Keys);
-
     /// <summary>
-    /// Returns whether a process is in the queue for one of these keys, either waiting or already allowed to change
-    /// them.
+    /// Returns whether another process is in the queue for one of a request's keys, either waiting or already allowed to
+    /// change them.
     /// </summary>
-    public bool IsContended(IReadOnlyList<KeyRange> keys)
+    public bool HasRivals(TurnRequest request)
     {
         Place[] all = places;
-        TurnKeys? own = all.Length == 0 ? null : new(keys);
-        return Array.Exists(all, place => place.IsAwaited && place.Keys.Meets(own!));
+        TurnKeys? own = all.Length == 0 ? null : new(request.Keys);
+        return Array.Exists(all, place => place.Ticket != request.Ticket && place.IsAwaited && place.Keys.Meets(own!));
     }
 
     /// <summary>

@@ -21,7 +21,8 @@ internal sealed partial class StoreReplica
     {
         ProposalResult joined = default;
         int? ahead = null;
-        if (Machine.Turns.NeedsEntry(request))
+        bool hasRivals = Machine.Turns.HasRivals(request);
+        if (hasRivals || request.Step != TurnStep.JoinIfContended)
         {
             joined = await AdmitAsync(join, write, cancellationToken).ConfigureAwait(false);
             ahead = await Machine.Turns.AwaitTurnAsync(request.Ticket, cancellationToken).ConfigureAwait(false);
@@ -33,6 +34,7 @@ internal sealed partial class StoreReplica
             Revision = new Revision(Machine.Revision),
             Succeeded = true,
             PlacesAhead = ahead,
+            HasRivals = hasRivals,
         };
         return joined with { Result = result };
     }

@@ -95,13 +95,16 @@ internal sealed class BusyKeyContractTests(StoreRole kind) : ContractFixture(kin
 
         TransactionResult joined = await Store.TransactAsync(new Transaction([], [], []) { Turn = join });
         TransactionResult applied = await Store.TransactAsync(group with { Turn = join with { Step = TurnStep.Use } });
-        TransactionResult late = await Store.TransactAsync(new Transaction([], [], []) { Turn = join with { Step = TurnStep.Renew } });
+        TransactionResult late = await Store.TransactAsync(
+            new Transaction([], [], []) { Turn = join with { Step = TurnStep.Renew } }
+        );
 
         Assert.That(joined.PlacesAhead, Is.Zero);
         Assert.That((applied.AppliedCount, await ShowAllAsync()), Is.EqualTo((2, "a= b=")));
         Assert.That(late.PlacesAhead, Is.Null);
 
-        Transaction Insert(string name) => new([Conditions.Missing(Key(name))], [new PutOperation(Key(name), default)], []);
+        Transaction Insert(string name) =>
+            new([Conditions.Missing(Key(name))], [new PutOperation(Key(name), default)], []);
     }
 
     private Task<bool> TransferAsync(string from, string to, int amount) =>

@@ -1,6 +1,7 @@
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.Store.Records;
 using Loom.Store.Transactions;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -37,7 +38,7 @@ internal sealed class TurnTests : HotKeyFixture
         queue.Stage(Request(2, TurnStep.Join, "a"), clusterTime: 0, mayWrite: _ => false);
         queue.Publish(0);
 
-        Assert.That(queue.IsContended([KeyRange.Single("a")]), Is.False);
+        Assert.That(queue.HasRivals(Request(0, TurnStep.Join, "a")), Is.False);
     }
 
     [Test]
@@ -129,6 +130,44 @@ internal sealed class TurnTests : HotKeyFixture
     }
 
     [Test]
+    public async Task A_process_that_has_met_a_rival_keeps_taking_turns_until_it_is_alone()
+    {
+        Turns.Clock = () => 0;
+        int losses = 0;
+        await CompeteAsync(() => Store.PutAsync("n", 0), () => losses++ < QueuedCall.FreeLosses);
+        await Increment();
+        int turns = 0;
+        Node.Applied = payload => turns += StepOf(payload.ToArray()) == TurnStep.Use ? 1 : 0;
+
+        for (int call = 0; call < 20; call++)
+        {
+            await Increment();
+        }
+
+        Assert.That(turns, Is.InRange(1, LastTurn.MaxQuietTurns));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_place_for_a_call_that_does_not_come_is_given_up()
+    {
+        Turns.Clock = () => 0;
+        List<TurnStep?> steps = [];
+        Node.Applied = payload => steps.Add(StepOf(payload.ToArray()));
+        CommitQueue queue = CommitQueue.Of(Store);
+        LastTurn last = new(Store, [KeyRange.Single("n")], TimeSpan.FromMilliseconds(1))
+        {
+            QuietTurns = 0,
+            ExpectsCall = true,
+        };
+
+        queue.Release(queue.TryHold(last.Keys)!, last);
+
+        await Wait.UntilAsync(() => steps.Count == 2 && queue.KeyCount == 0);
+        Assert.That(steps, Is.EqualTo(new TurnStep?[] { TurnStep.Join, TurnStep.Leave }));
+    }
+
+    [Test]
     public async Task A_turn_outlasts_a_loss()
     {
         Turns.Clock = () => 0;
@@ -195,11 +234,14 @@ internal sealed class TurnTests : HotKeyFixture
         );
 
         Assert.That((await second, runs), Is.EqualTo((11, 1)));
-        Assert.That(Turns.IsContended([KeyRange.Single("n")]), Is.False);
+        Assert.That(Turns.HasRivals(Request(0, TurnStep.Join, "n")), Is.False);
     }
 
     private static TurnRequest Request(long ticket, TurnStep step, params string[] keys) =>
         new(ticket, step, [.. keys.Select(key => KeyRange.Single(key))]);
+
+    private static TurnStep? StepOf(byte[] payload) =>
+        (CommandReader.Decode(payload) as TransactionCommand)?.Transaction.Turn?.Step;
 
     private static void Note(TurnQueue queue, TurnRequest request, long milliseconds = 0)
     {
