@@ -35,7 +35,8 @@ internal static class OperationWriter
         {
             PutOperation put => put.Key.Length + put.Value.Length + put.IndexedValues.Length,
             RangeOperation { Query.Range: var range } => range.Start.Length + range.End.Length,
-            _ => 512,
+            DeleteOperation or NestedOperation or ConflictOperation => 512,
+            _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
         ArrayBufferWriter<byte> buffer = new(dataBytes + FieldBytes);
         MessagePackWriter writer = new(buffer);

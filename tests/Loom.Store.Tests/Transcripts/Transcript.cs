@@ -143,6 +143,12 @@ internal sealed class Transcript : IDisposable
     private string Propose(Command command)
     {
         RequestError? fault = RequestChecks.CheckForm(command) ?? RequestChecks.CheckKeys(command);
+        if (fault is { Code: LoomErrorCode.InvalidSort or LoomErrorCode.FeatureNotSupported })
+        {
+            // In the log, these bytes would be those of a newer version.
+            return $"refused: {fault.Value.Code}";
+        }
+
         ApplyResult result = Apply(command);
         if (fault is not null && result.Outcome.Code != (int)fault.Value.Code)
         {
