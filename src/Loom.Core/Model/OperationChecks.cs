@@ -64,7 +64,9 @@ internal static class OperationChecks
             transaction.Turn
                 is { Step: < TurnStep.JoinIfContended or > TurnStep.Leave }
                     or { Keys.Count: > TurnRequest.MaxKeys }
-            || transaction is { Turn: { Step: not TurnStep.Use } } and not { Compares: [], Success: [], Failure: [] }
+            || transaction
+                is { Turn: { Step: not (TurnStep.Use or TurnStep.UseAndRejoin) } }
+                    and not { Compares: [], Success: [], Failure: [] }
         )
         {
             return NoTurn;

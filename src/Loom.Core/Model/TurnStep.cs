@@ -24,6 +24,9 @@ internal enum TurnStep
     /// </summary>
     Use = 4,
 
+    /// <summary>As <see cref="Use"/>, and the process then takes the last place for its next write.</summary>
+    UseAndRejoin = 5,
+
     /// <summary>Leaves the queue of processes that wait to write the keys, without a write.</summary>
-    Leave = 5,
+    Leave = 6,
 }

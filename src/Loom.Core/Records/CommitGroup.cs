@@ -57,12 +57,13 @@ internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
         }
     }
 
-    /// <summary>Starts to wait for a turn although no call waits yet, if both a call and a rival are expected.</summary>
+    /// <summary>Starts to wait for a turn although no call waits yet, if the last turn has taken a place for this group.</summary>
     public void StartEarly()
     {
-        if (last is { ExpectsCall: true, ExpectsRivals: true } && Keys.Count > 0)
+        if (last is { NextTicket: not null })
         {
-            Start(last.Store, isEarly: true);
+            // No call can come to a group without keys, so that one only leaves the place.
+            Start(last.Store, isEarly: Keys.Count > 0);
         }
     }
 
@@ -99,7 +100,7 @@ internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
     private async Task RunAsync(bool isEarly)
     {
         LastTurn? passedOn = null;
-        using GroupTurn turn = new();
+        using GroupTurn turn = new(last);
         try
         {
             if (isEarly)
@@ -136,6 +137,8 @@ internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
             }
 
             bool hasTurn = turn.IsQueued;
+            int quietTurns = last is null || turn.HasMetRivals || first.Losses > 0 ? 0 : last.QuietTurns + 1;
+            turn.Rejoins = quietTurns < LastTurn.MaxQuietTurns && last is { WasFollowedSoon: true };
             long began = Stopwatch.GetTimestamp();
             GroupRound round = new(queue, this, turn);
             await round.CollectAsync().ConfigureAwait(false);
@@ -151,8 +154,8 @@ internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
             {
                 return new LastTurn(first.Loop.Store, SharedKeys(round.Calls), Stopwatch.GetElapsedTime(began))
                 {
-                    QuietTurns = last is null || turn.HasMetRivals || first.Losses > 0 ? 0 : last.QuietTurns + 1,
-                    ExpectsCall = last is { WasFollowedSoon: true },
+                    QuietTurns = quietTurns,
+                    NextTicket = turn.NextTicket,
                 };
             }
         }

@@ -15,7 +15,8 @@ namespace Loom.Store.Records;
 /// <para>The queue only saves failed attempts. So a request that fails is no error: the group then goes on without its
 /// turn.</para>
 /// </remarks>
-internal sealed class GroupTurn : IDisposable
+/// <param name="last">The turn before, which may have taken a place for this group, or null.</param>
+internal sealed class GroupTurn(LastTurn? last) : IDisposable
 {
     /// <summary>
     /// For how long this process keeps renewing its place once it is first among the processes that wait to write the
@@ -27,6 +28,9 @@ internal sealed class GroupTurn : IDisposable
 
     // The current place, or null. The renewals of a place stop when it is no longer stored here.
     private volatile Place? place;
+
+    // The place that the turn before has taken, until this group starts to wait in it.
+    private Place? inherited = last?.NextTicket is { } ticket ? new(last.Store, ticket) : null;
 
     /// <summary>
     /// Whether the commit group has a place among the processes that wait to write the same keys. It must use that
@@ -41,7 +45,19 @@ internal sealed class GroupTurn : IDisposable
     /// The request to attach to the commit, so that its success lets the next waiting process write the same keys. It
     /// is null if this commit group has no place among those processes.
     /// </summary>
-    public TurnRequest? Use => place is { } own ? new TurnRequest(own.Ticket, TurnStep.Use, []) : null;
+    public TurnRequest? Use =>
+        place switch
+        {
+            null => null,
+            { } own when Rejoins => new(own.Ticket, TurnStep.UseAndRejoin, own.Keys),
+            { } own => new(own.Ticket, TurnStep.Use, []),
+        };
+
+    /// <summary>Whether the commit should also take a place for the next group of this process.</summary>
+    public bool Rejoins { get; set; }
+
+    /// <summary>The ticket of the place that the commit has taken for the next group, or null.</summary>
+    public long? NextTicket { get; private set; }
 
     /// <summary>
     /// Joins the cluster's queue of processes that want to write these keys, and waits until no other process is ahead.
@@ -61,10 +77,11 @@ internal sealed class GroupTurn : IDisposable
             Dispose();
         }
 
-        Place own = place ?? new Place(store, LeaseIds.Draw());
+        Place own = place ?? new Place(store, inherited?.Ticket ?? LeaseIds.Draw());
         own.Keys = keys;
         TurnStep join = insists ? TurnStep.Join : TurnStep.JoinIfContended;
-        TurnWait wait = new(IsQueued ? TurnStep.Renew : join, Environment.TickCount64);
+        TurnWait wait = new(IsQueued || inherited is not null ? TurnStep.Renew : join, Environment.TickCount64);
+        inherited = null;
         TransactionResult? result;
         do
         {
@@ -89,7 +106,11 @@ internal sealed class GroupTurn : IDisposable
     /// Notes that a commit with <see cref="Use"/> has succeeded, and so has given up this process's place among the
     /// waiting writers.
     /// </summary>
-    public void NoteUsed() => place = null;
+    public void NoteUsed()
+    {
+        NextTicket = Rejoins ? place?.Ticket : null;
+        place = null;
+    }
 
     /// <summary>
     /// Leaves the cluster's queue of processes that wait to write the same keys, so that the next process need not wait
@@ -97,7 +118,8 @@ internal sealed class GroupTurn : IDisposable
     /// </summary>
     public void Dispose()
     {
-        _ = place?.SendAsync(TurnStep.Leave);
+        _ = (place ?? inherited)?.SendAsync(TurnStep.Leave);
+        inherited = null;
         place = null;
     }
 

@@ -10,7 +10,7 @@ namespace Loom.Store.Records;
 /// <remarks>
 /// The queue of turns is fair only to the processes that are in it. A client needs several round trips before its next
 /// call is back there, and a member commits many times meanwhile. So a process that has met a rival keeps taking turns.
-/// If its calls follow each other closely, it even joins the queue before the next call has come.
+/// If its calls follow each other closely, its commit even takes a place for the next call.
 /// </remarks>
 /// <param name="store">The store through which the turn was taken.</param>
 /// <param name="keys">The keys that the next calls will probably change too.</param>
@@ -30,8 +30,8 @@ internal sealed class LastTurn(ILoomStore store, KeyRange[] keys, TimeSpan durat
     /// <summary>How many turns in a row, up to this one, have met no other process and lost no conflict.</summary>
     public required int QuietTurns { get; init; }
 
-    /// <summary>Whether this turn's first call came soon after the turn before, so that the next one probably will too.</summary>
-    public bool ExpectsCall { get; init; }
+    /// <summary>The ticket of the place that the commit has taken for the next group, or null if it has taken none.</summary>
+    public long? NextTicket { get; init; }
 
     /// <summary>Whether the next group takes a turn even if no other process is in the queue.</summary>
     public bool ExpectsRivals => QuietTurns < MaxQuietTurns;

@@ -43,7 +43,13 @@ internal sealed class TurnQueue
     /// <param name="mayWrite">Tells whether the caller may write a range. A mere reader must not be able to stall
     /// writers.</param>
     public void Stage(TurnRequest request, long clusterTime, Func<KeyRange, bool> mayWrite) =>
-        staged.Add((request, request.WantsPlace ? new TurnKeys(request.Keys.Where(mayWrite)) : null, clusterTime));
+        staged.Add(
+            (
+                request,
+                request.Step is TurnStep.Use or TurnStep.Leave ? null : new TurnKeys(request.Keys.Where(mayWrite)),
+                clusterTime
+            )
+        );
 
     /// <summary>
     /// Carries out the noted requests to join, renew or leave this queue, after the applier has made its batch of

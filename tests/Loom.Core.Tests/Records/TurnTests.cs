@@ -58,6 +58,18 @@ internal sealed class TurnTests : HotKeyFixture
     }
 
     [Test]
+    public void A_commit_that_joins_again_goes_behind_the_others()
+    {
+        TurnQueue queue = new() { Clock = () => 0 };
+        Note(queue, Request(1, TurnStep.Join, "a"));
+        Note(queue, Request(2, TurnStep.Join, "a"));
+        Note(queue, Request(1, TurnStep.UseAndRejoin, "a"));
+
+        Assert.That(queue.PlacesAhead(2), Is.Zero);
+        Assert.That(queue.PlacesAhead(1), Is.EqualTo(1));
+    }
+
+    [Test]
     public void The_queue_has_a_bound()
     {
         TurnQueue queue = new() { Clock = () => 0 };
@@ -137,7 +149,7 @@ internal sealed class TurnTests : HotKeyFixture
         await CompeteAsync(() => Store.PutAsync("n", 0), () => losses++ < QueuedCall.FreeLosses);
         await Increment();
         int turns = 0;
-        Node.Applied = payload => turns += StepOf(payload.ToArray()) == TurnStep.Use ? 1 : 0;
+        Node.Applied = payload => turns += StepOf(payload.ToArray()) is TurnStep.Use or TurnStep.UseAndRejoin ? 1 : 0;
 
         for (int call = 0; call < 20; call++)
         {
@@ -152,19 +164,21 @@ internal sealed class TurnTests : HotKeyFixture
     public async Task A_place_for_a_call_that_does_not_come_is_given_up()
     {
         Turns.Clock = () => 0;
+        await Store.TransactAsync(new Transaction([], [], []) { Turn = Request(7, TurnStep.Join, "n") });
         List<TurnStep?> steps = [];
         Node.Applied = payload => steps.Add(StepOf(payload.ToArray()));
         CommitQueue queue = CommitQueue.Of(Store);
         LastTurn last = new(Store, [KeyRange.Single("n")], TimeSpan.FromMilliseconds(1))
         {
             QuietTurns = 0,
-            ExpectsCall = true,
+            NextTicket = 7,
         };
 
         queue.Release(queue.TryHold(last.Keys)!, last);
 
         await Wait.UntilAsync(() => steps.Count == 2 && queue.KeyCount == 0);
-        Assert.That(steps, Is.EqualTo(new TurnStep?[] { TurnStep.Join, TurnStep.Leave }));
+        Assert.That(steps, Is.EqualTo(new TurnStep?[] { TurnStep.Renew, TurnStep.Leave }));
+        Assert.That(Turns.PlacesAhead(7), Is.Null);
     }
 
     [Test]
