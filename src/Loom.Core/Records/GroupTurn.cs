@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
@@ -14,7 +15,8 @@ namespace Loom.Store.Records;
 /// <para>The queue only saves failed attempts. So a request that fails is no error: the group then goes on without its
 /// turn.</para>
 /// </remarks>
-internal sealed class GroupTurn : IDisposable
+/// <param name="last">The turn before, which may have taken a place for this group, or null.</param>
+internal sealed class GroupTurn(LastTurn? last) : IDisposable
 {
     /// <summary>
     /// For how long this process keeps renewing its place once it is first among the processes that wait to write the
@@ -27,21 +29,40 @@ internal sealed class GroupTurn : IDisposable
     // The current place, or null. The renewals of a place stop when it is no longer stored here.
     private volatile Place? place;
 
+    // The place that the turn before has taken, until this group starts to wait in it.
+    private Place? inherited = last?.NextTicket is { } ticket ? new(last.Store, ticket) : null;
+
     /// <summary>
     /// Whether the commit group has a place among the processes that wait to write the same keys. It must use that
     /// place for a commit, or leave it.
     /// </summary>
     public bool IsQueued => place is not null;
 
+    /// <summary>Whether a request has found another process in the queue for the same keys.</summary>
+    public bool HasMetRivals { get; private set; }
+
     /// <summary>
     /// The request to attach to the commit, so that its success lets the next waiting process write the same keys. It
     /// is null if this commit group has no place among those processes.
     /// </summary>
-    public TurnRequest? Use => place is { } own ? new TurnRequest(own.Ticket, TurnStep.Use, []) : null;
+    public TurnRequest? Use =>
+        place switch
+        {
+            null => null,
+            { } own when Rejoins => new(own.Ticket, TurnStep.UseAndRejoin, own.Keys),
+            { } own => new(own.Ticket, TurnStep.Use, []),
+        };
+
+    /// <summary>Whether the commit should also take a place for the next group of this process.</summary>
+    public bool Rejoins { get; set; }
+
+    /// <summary>The ticket of the place that the commit has taken for the next group, or null.</summary>
+    public long? NextTicket { get; private set; }
 
     /// <summary>
     /// Joins the cluster's queue of processes that want to write these keys, and waits until no other process is ahead.
-    /// If this commit group has a place in that queue already, it keeps that place.
+    /// If this commit group has a place in that queue already, it keeps that place. <see cref="TurnWait"/> bounds the
+    /// wait.
     /// </summary>
     /// <param name="store">The store to which the requests go. The rights of its user decide for which keys the place
     /// can hold other writers back.</param>
@@ -56,22 +77,24 @@ internal sealed class GroupTurn : IDisposable
             Dispose();
         }
 
-        Place own = place ?? new Place(store, LeaseIds.Draw());
+        Place own = place ?? new Place(store, inherited?.Ticket ?? LeaseIds.Draw());
         own.Keys = keys;
-        TurnStep step = insists || IsQueued ? TurnStep.Join : TurnStep.JoinIfContended;
-        TransactionResult? result = await own.SendAsync(step).ConfigureAwait(false);
-        // A sum of 0 means that no other process waits for these keys, so no place was taken.
-        if (result is { Sum: 0 })
+        TurnStep join = insists ? TurnStep.Join : TurnStep.JoinIfContended;
+        TurnWait wait = new(IsQueued || inherited is not null ? TurnStep.Renew : join, Environment.TickCount64);
+        inherited = null;
+        TransactionResult? result;
+        do
         {
-            return;
-        }
+            result = await own.SendAsync(wait.Step).ConfigureAwait(false);
+            HasMetRivals |= result is { HasRivals: true };
+        } while (result is not null && wait.Continues(result.PlacesAhead, Environment.TickCount64) && isWanted());
 
-        while (result is { Succeeded: false } && isWanted())
+        // A request that has failed may still have taken a place, so the commit must end that place too.
+        if (result is { PlacesAhead: null })
         {
-            result = await own.SendAsync(TurnStep.Join).ConfigureAwait(false);
+            place = null;
         }
-
-        if (!IsQueued)
+        else if (!IsQueued)
         {
             own.Began = Stopwatch.GetTimestamp();
             place = own;
@@ -83,7 +106,11 @@ internal sealed class GroupTurn : IDisposable
     /// Notes that a commit with <see cref="Use"/> has succeeded, and so has given up this process's place among the
     /// waiting writers.
     /// </summary>
-    public void NoteUsed() => place = null;
+    public void NoteUsed()
+    {
+        NextTicket = Rejoins ? place?.Ticket : null;
+        place = null;
+    }
 
     /// <summary>
     /// Leaves the cluster's queue of processes that wait to write the same keys, so that the next process need not wait
@@ -91,7 +118,8 @@ internal sealed class GroupTurn : IDisposable
     /// </summary>
     public void Dispose()
     {
-        _ = place?.SendAsync(TurnStep.Leave);
+        _ = (place ?? inherited)?.SendAsync(TurnStep.Leave);
+        inherited = null;
         place = null;
     }
 
@@ -105,7 +133,7 @@ internal sealed class GroupTurn : IDisposable
                 return;
             }
 
-            await own.SendAsync(TurnStep.Join).ConfigureAwait(false);
+            await own.SendAsync(TurnStep.Renew).ConfigureAwait(false);
         }
     }
 
@@ -134,8 +162,9 @@ internal sealed class GroupTurn : IDisposable
             {
                 return await store.TransactAsync(new Transaction([], [], []) { Turn = request }).ConfigureAwait(false);
             }
-            catch (Exception error) when (error is LoomException or ObjectDisposedException)
+            catch (Exception error)
             {
+                store.DroppedErrors.Note(error, "take or leave a turn at busy keys");
                 return null;
             }
         }

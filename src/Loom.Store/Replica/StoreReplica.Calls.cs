@@ -106,7 +106,7 @@ internal sealed partial class StoreReplica
     {
         Observer?.Writers.Sample(command);
         RequireResponseSize(command);
-        if (command is TransactionCommand { Transaction.Turn: { IsJoin: true } join })
+        if (command is TransactionCommand { Transaction.Turn: { WantsPlace: true } join })
         {
             return JoinTurnsAsync(command, join, write, cancellationToken);
         }

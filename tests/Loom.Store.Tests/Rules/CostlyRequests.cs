@@ -100,7 +100,7 @@ internal sealed class CostlyRequests(Random random, int keys)
     /// <summary>Draws conditions that hold, so that none ends the work early.</summary>
     private Compare[] Conditions()
     {
-        CompareTarget target = OneOf(CompareTarget.Mod, CompareTarget.Value, CompareTarget.Lease, Compare.CountTarget);
+        CompareTarget target = OneOf(CompareTarget.Mod, CompareTarget.Value, CompareTarget.Lease, CompareTarget.Count);
         return
         [
             .. Enumerable.Repeat(
