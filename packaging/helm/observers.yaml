@@ -30,6 +30,9 @@ spec:
             - name: Loom__Datacenter
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: Loom__DataDirectory, value: /var/lib/loom}
+            - {name: Loom__PeerTls__CertificateFile, value: /run/loom/peer/observer.crt}
+            - {name: Loom__PeerTls__KeyFile, value: /run/loom/peer/observer.key}
+            - {name: Loom__PeerTls__TrustedCaFile, value: /run/loom/peer/ca.crt}
           livenessProbe:
             httpGet: {path: /livez, port: 8080}
             timeoutSeconds: 5
@@ -38,5 +41,13 @@ spec:
             timeoutSeconds: 5
           volumeMounts:
             - {name: replica, mountPath: /var/lib/loom}
+            - {name: peer, mountPath: /run/loom/peer, readOnly: true}
       volumes:
         - {name: replica, emptyDir: {}}
+        - name: peer
+          secret:
+            secretName: loom-peer-tls
+            items:
+              - {key: observer.crt, path: observer.crt}
+              - {key: observer.key, path: observer.key}
+              - {key: ca.crt, path: ca.crt}

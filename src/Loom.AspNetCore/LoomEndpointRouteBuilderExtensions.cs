@@ -12,11 +12,12 @@ public static class LoomEndpointRouteBuilderExtensions
     /// Serves what a node serves: etcd's API as gRPC and JSON, the status for <c>loom</c>, <c>/metrics</c> and the
     /// probes. It also serves the dashboard at <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>). The
     /// routes exist only on connections to the endpoint of <c>AddClientEndpoint</c>, where they come before the
-    /// application's. Until the store has users, every caller there can read and change all keys.
+    /// application's. Other machines are served only with TLS and a check of the caller, such as the store's users,
+    /// unless <see cref="LoomOptions.TrustedNetwork"/> is set.
     /// </summary>
     /// <param name="routes">The application. Clients of gRPC cannot use a group with a prefix.</param>
     /// <param name="storeName">The name given to <c>AddKeyedLoom</c>, or null for the store of <c>AddLoom</c>.</param>
-    /// <returns>A builder that applies conventions to all these routes, such as <c>RequireAuthorization</c>.</returns>
+    /// <returns>A builder that applies conventions to all these routes, such as a policy for operators.</returns>
     /// <exception cref="InvalidOperationException">There is no such store, or it has no client endpoint.</exception>
     public static IEndpointConventionBuilder MapLoom(this IEndpointRouteBuilder routes, string? storeName = null)
     {

@@ -50,7 +50,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
 
     public async Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
     {
-        ClientCall call = calls.Begin(CallKind.Renewal, cancellationToken);
+        ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         Wire.LeaseKeepAliveResponse response = await calls
             .CallAsync(call, new Wire.LeaseKeepAliveRequest { ID = id.Number }, static (server, request, options) =>
                 server.Data.RenewAsync(request, options)

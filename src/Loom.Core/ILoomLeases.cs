@@ -54,8 +54,8 @@ public interface ILoomLeases
     /// <returns>The outcome. If <see cref="LeaseRenewal.Exists"/> is false, the lease has ended and its keys are
     /// gone.</returns>
     /// <remarks>
-    /// As in etcd, any caller that knows the id may renew a lease, even with an expired token. A refusal would end the
-    /// leadership of a healthy holder.
+    /// Once users are enabled, the caller must be the user who took the lease, root, or a user who may write all its
+    /// keys.
     /// </remarks>
     Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default);
 

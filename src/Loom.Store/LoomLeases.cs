@@ -68,12 +68,25 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             return renewals.RenewAsync(null, id.Number, cancellationToken);
         }
 
+        return access.Auth.State.IsEnabled
+            ? RenewAuthorizedAsync(id, cancellationToken)
+            : renewals.RenewAsync("", id.Number, cancellationToken);
+    }
+
+    /// <summary>
+    /// Renews a lease as etcd does, for any caller that knows its id, because Patroni does not log in again for a
+    /// renewal. The lease of a deleted user is reported as gone, unless the caller has the right to use it.
+    /// </summary>
+    public Task<LeaseRenewal> KeepAliveByIdAsync(LeaseId id)
+    {
+        access.ThrowIfDisposed();
+
         // A renewal counts as a use of the caller's token, if that is valid.
         AuthState auth = access.Auth.State;
         string caller = access.NameIn(auth) ?? "";
-        return caller.Length > 0 || !auth.IsEnabled || Exists(id.Number)
-            ? renewals.RenewAsync(caller, id.Number, cancellationToken)
-            : RenewUnknownAsync(id, cancellationToken);
+        return !auth.IsEnabled || MayRenewById(id, caller)
+            ? renewals.RenewAsync(caller, id.Number, CancellationToken.None)
+            : RenewByIdAfterBarrierAsync(id, caller);
     }
 
     public async Task<LeaseState> GetAsync(
@@ -130,18 +143,60 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         return new LeaseList(new Revision(revision), [.. all.InOrder.Select(static lease => new LeaseId(lease.Id))]);
     }
 
-    private bool Exists(long id) => machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease _));
+    private Lease? Find(LeaseId id) =>
+        machine.ReadLeases((leases, _) => leases.TryFind(id.Number, out Lease lease) ? lease : (Lease?)null);
+
+    private LeaseRenewal Gone(LeaseId id) => new(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
+
+    /// <summary>Renews a lease for its owner, for root, or for a user who may write all its keys.</summary>
+    private async Task<LeaseRenewal> RenewAuthorizedAsync(LeaseId id, CancellationToken cancellationToken)
+    {
+        string caller = access.NameIn(access.Auth.State) ?? "";
+        if (Find(id) is not { } known || !MayRenew(known, caller))
+        {
+            // The token, the lease or the permission may be newer than this replica's state.
+            await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+            access.RequireUser();
+            if (Find(id) is not { } lease)
+            {
+                return Gone(id);
+            }
+
+            access.Require(
+                access.Auth.State,
+                (_, user) => MayRenew(lease, user.Name) ? 0 : LoomErrorCode.PermissionDenied,
+                (_, _) => new Denial("use", default, id.Number)
+            );
+        }
+
+        return await renewals.RenewAsync(caller, id.Number, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
-    /// Handles an unidentified caller who names a lease that this replica does not know. The lease may just have been
-    /// granted elsewhere, so catch up first. If it still does not exist, the response needs no log entry.
+    /// Catches up before it reports a lease as gone, because the lease may just have been granted at another member.
+    /// That response needs no log entry.
     /// </summary>
-    private async Task<LeaseRenewal> RenewUnknownAsync(LeaseId id, CancellationToken cancellationToken)
+    private async Task<LeaseRenewal> RenewByIdAfterBarrierAsync(LeaseId id, string caller)
     {
-        await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
-        return Exists(id.Number)
-            ? await renewals.RenewAsync("", id.Number, cancellationToken).ConfigureAwait(false)
-            : new LeaseRenewal(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
+        await access.BarrierAsync(CancellationToken.None).ConfigureAwait(false);
+        return MayRenewById(id, caller)
+            ? await renewals.RenewAsync(caller, id.Number, CancellationToken.None).ConfigureAwait(false)
+            : Gone(id);
+    }
+
+    private bool MayRenewById(LeaseId id, string caller) =>
+        Find(id) is { } lease
+        && (lease.Owner is null || access.Auth.State.FindUser(lease.Owner) is not null || MayRenew(lease, caller));
+
+    private bool MayRenew(Lease lease, string caller)
+    {
+        AuthState auth = access.Auth.State;
+        return auth.FindUser(caller) is { } user
+            && (
+                user.IsRoot
+                || lease.Owner == caller
+                || ((ILeaseKeys)machine).MayUse(lease.Id, caller, user.RangesIn(auth))
+            );
     }
 
     /// <summary>

@@ -3,6 +3,7 @@ using Loom.Store.Access;
 using Loom.Store.Apply;
 using Loom.Store.Model;
 using Loom.Store.Transactions;
+using Loom.Store.Watch;
 
 namespace Loom;
 
@@ -39,7 +40,8 @@ public sealed partial class LoomStore
     /// Opens a stream for many watches with one reader. It is cheaper per watch than
     /// <see cref="WatchAsync(WatchQuery, CancellationToken)"/>, and has the same guarantees.
     /// </summary>
-    internal LoomWatchStream OpenWatches()
+    /// <param name="share">The limit that the stream shares with the other streams of its caller, if any.</param>
+    internal LoomWatchStream OpenWatches(WatchShare? share = null)
     {
         CallerAccess caller = Access;
         LoomStateMachine machine = caller.Replica.Machine;
@@ -47,7 +49,8 @@ public sealed partial class LoomStore
         return new LoomWatchStream(
             machine.Watches,
             () => _ = machine.ServingKeys,
-            caller.Trusts ? null : new CallerWatches(caller)
+            caller.Trusts ? null : new CallerWatches(caller),
+            share
         );
     }
 

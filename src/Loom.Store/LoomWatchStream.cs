@@ -10,14 +10,20 @@ namespace Loom;
 /// does not fit into its bounded queues is read from the history later. Dispose of the stream, or its watches stay
 /// open.
 /// </remarks>
-internal sealed class LoomWatchStream(WatchHub hub, Action requireService, CallerWatches? caller = null)
-    : IAsyncDisposable,
-        IWatcherOwner
+internal sealed class LoomWatchStream(
+    WatchHub hub,
+    Action requireService,
+    CallerWatches? caller = null,
+    WatchShare? share = null
+) : IAsyncDisposable, IWatcherOwner
 {
     // The max bytes of events that may wait for the reader, for all watches of the stream together. A revision that
     // several watches wait for is stored once, so it counts once, plus SharedBytes for each further watch.
     private const long MaxHeldBytes = 8 << 20;
     private const long SharedBytes = 64;
+
+    // The memory of the objects of one event, beside its key and its values.
+    private const long EventBytes = 256;
 
     private const int StepsInARow = 16;
 
@@ -35,6 +41,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
     private int marks;
     private int beforeMark;
     private long held;
+    private long sending;
     private PublishedRevision? lastHeld;
     private bool disposed;
 
@@ -182,6 +189,8 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
                     return true;
                 }
 
+                // The reader asks for more, so it has sent the last message.
+                CountAsSending(null);
                 if (current is null && ready.TryDequeue(out current))
                 {
                     beforeMark--;
@@ -196,6 +205,10 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
             if (current is null)
             {
                 await wait.WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+            else if (share is { MaySend: false })
+            {
+                await share.WaitToSendAsync(cancellationToken).ConfigureAwait(false);
             }
             else if (!Advance(current) && ++idle % StepsInARow == 0)
             {
@@ -230,6 +243,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         lock (gate)
         {
             disposed = true;
+            CountAsSending(null);
             left = [.. watchers.Values];
             watchers.Clear();
             ready.Clear();
@@ -262,7 +276,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         // The hub calls this under its lock, in the order of revisions. A part of a revision is a separate object, and
         // counts in full.
         long bytes = ReferenceEquals(revision, Volatile.Read(ref lastHeld)) ? SharedBytes : revision.Bytes;
-        if (Interlocked.Add(ref held, bytes) <= MaxHeldBytes)
+        if (Interlocked.Add(ref held, bytes) <= MaxHeldBytes && share?.TryQueue(bytes) != false)
         {
             Volatile.Write(ref lastHeld, revision);
             return bytes;
@@ -274,6 +288,8 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
 
     void IWatcherOwner.Release(long bytes)
     {
+        share?.Dequeue(bytes);
+
         // An idle stream must keep no revision alive. If one is forgotten too early, it merely counts in full once
         // more.
         if (Interlocked.Add(ref held, -bytes) == 0)
@@ -346,7 +362,27 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         {
             next = message;
             offered = watcher;
+            CountAsSending(disposed ? null : message.Batch);
         }
+    }
+
+    /// <summary>Charges a batch to the caller's share, in place of the one before. The lock must be held.</summary>
+    private void CountAsSending(WatchBatch? batch)
+    {
+        if (share is null)
+        {
+            return;
+        }
+
+        long bytes = batch?.Events.Sum(static one => EventBytes + BytesOf(one.KeyValue) + BytesOf(one.Previous)) ?? 0;
+        bytes = Math.Min(bytes, share.MaxOfStream);
+        if (bytes != sending)
+        {
+            share.AddSending(bytes - sending);
+            sending = bytes;
+        }
+
+        static int BytesOf(KeyValue? pair) => pair is null ? 0 : pair.Key.Length + pair.Value.Length;
     }
 
     /// <summary>

@@ -3,6 +3,7 @@ using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 using Loom.Store.Replica;
 using Loom.Store.Subscriptions;
+using Loom.Store.Watch;
 
 namespace Loom;
 
@@ -16,7 +17,12 @@ internal static class ReplicaCalls
         public MemberRpc Rpc => ((LoomCluster)cluster).Rpc;
     }
 
-    public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
+    public static LoomWatchStream OpenWatches(this ILoomReplica store, WatchShare? share = null) =>
+        ((LoomStore)store).OpenWatches(share);
+
+    /// <inheritdoc cref="LoomLeases.KeepAliveByIdAsync"/>
+    public static Task<LeaseRenewal> KeepAliveByIdAsync(this ILoomReplica store, LeaseId id) =>
+        ((LoomLeases)store.Leases).KeepAliveByIdAsync(id);
 
     /// <inheritdoc cref="LoomStore.For"/>
     public static ILoomReplica For(this ILoomReplica store, ClientWrite write) => ((LoomStore)store).For(write);
@@ -46,12 +52,18 @@ internal static class ReplicaCalls
 
     /// <summary>
     /// Opens a session in which the remote client of a known user numbers its writes, so that a retry is applied only
-    /// once. Returns the session's id.
+    /// once. Returns the session's id. The session is charged to that user, or to <paramref name="address"/> while
+    /// users are not enabled.
     /// </summary>
-    public static async ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlyMemory<byte> secret)
+    public static async ValueTask<long> OpenSessionAsync(
+        this ILoomReplica store,
+        ReadOnlyMemory<byte> secret,
+        string address = ""
+    )
     {
-        await store.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);
-        return await ((LoomStore)store).Replica.ClientSessions.OpenAsync(secret).ConfigureAwait(false);
+        string? user = await store.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);
+        string account = user is null ? $"address {address}" : $"user {user}";
+        return await ((LoomStore)store).Replica.ClientSessions.OpenAsync(secret, account).ConfigureAwait(false);
     }
 
     /// <summary>

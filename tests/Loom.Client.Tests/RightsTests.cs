@@ -190,6 +190,48 @@ internal sealed class RightsTests
         Assert.That((await cay.GetAsync("ann/cay"))!.Version, Is.EqualTo(4));
     }
 
+    [Test]
+    public async Task A_renewal_logs_in_again_and_fails_without_a_login()
+    {
+        await AddUserAsync("holder");
+        await using LoomClient holder = As("holder");
+        await using LoomClient stranger = server.Connect();
+        LeaseId lease = (await holder.Leases.GrantAsync(TimeSpan.FromMinutes(5))).Id;
+
+        await root.Auth.ChangePasswordAsync("holder", "pw");
+        Assert.That((await holder.Leases.KeepAliveAsync(lease)).Exists);
+        await Assert.ThatAsync(
+            () => stranger.Leases.KeepAliveAsync(lease),
+            ErrorCode.IsThrown(LoomErrorCode.AuthenticationRequired)
+        );
+
+        await root.Auth.DeleteUserAsync("holder");
+        await Assert.ThatAsync(
+            () => holder.Leases.KeepAliveAsync(lease),
+            ErrorCode.IsThrown(LoomErrorCode.AuthenticationFailed)
+        );
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_retry_is_recognized_after_another_user_has_opened_more_sessions_than_fit()
+    {
+        await root.Auth.AddUserAsync("flooder", "pw");
+        ILoomReplica flooder = server.Store.As(LoomIdentity.FromUser("flooder"));
+        await using LoomClient ann = As("ann");
+        await ann.PutAsync("ann/retried", "1");
+        server.BeforeLoss = () =>
+            Parallel.ForAsync(0, 4160, new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (_, _) =>
+                await flooder.OpenSessionAsync(Guid.NewGuid().ToByteArray())
+            );
+
+        PutResult put = await ann.PutAsync(new PutOperation("ann/retried"u8.ToArray(), "2"u8.ToArray()));
+
+        server.BeforeLoss = null;
+        Assert.That(put.WasConfirmedByRetry);
+        Assert.That((await ann.GetAsync("ann/retried"))!.Version, Is.EqualTo(2));
+    }
+
     private static Func<Task>[] CallsOn(ILoomStore store) =>
         [
             async () => await store.GetAsync("secret"),

@@ -94,7 +94,8 @@ internal sealed class LoomAuthTests
             await RefusedAsync(() => caller.PutAsync(B("a/1"), B("v")), code);
             await RefusedAsync(() => caller.GetAsync(B("a/1"), ReadConsistency.Linearizable), code);
             await RefusedAsync(() => caller.Leases.GrantAsync(TimeSpan.FromSeconds(60)), code);
-            Assert.That((await caller.Leases.KeepAliveAsync(new LeaseId(3))).Exists, Is.False);
+            await RefusedAsync(() => caller.Leases.KeepAliveAsync(new LeaseId(3)), code);
+            Assert.That((await caller.KeepAliveByIdAsync(new LeaseId(3))).Exists, Is.False);
             await RefusedAsync(() => caller.Auth.ListUsersAsync(), code);
             await RefusedAsync(() => caller.ReadBarrierAsync(), code);
             await RefusedAsync(() => caller.Maintenance.ComputeHashAsync(), code);
@@ -188,11 +189,44 @@ internal sealed class LoomAuthTests
         )
         {
             node.ClusterTime += 30_000_000_000;
-            Assert.That((await caller.Leases.KeepAliveAsync(lease)).TimeToLive, Is.EqualTo(TimeSpan.FromSeconds(60)));
+            Assert.That((await caller.KeepAliveByIdAsync(lease)).TimeToLive, Is.EqualTo(TimeSpan.FromSeconds(60)));
         }
 
         await ann.PutAsync(B("a/1"), B("v"));
         Assert.That((await store.Leases.GetAsync(lease)).Remaining, Is.GreaterThan(TimeSpan.FromSeconds(55)));
+    }
+
+    [Test]
+    public async Task The_lease_of_a_deleted_user_is_renewed_only_for_a_user_who_may_write_its_keys()
+    {
+        ILoomReplica ann = await LoginAsync("ann");
+        LeaseId lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
+        await ann.PutAsync(B("a/lock"), B("v"), lease);
+        await store.Auth.AddUserAsync("bob", Password);
+        ILoomReplica bob = await LoginAsync("bob");
+        await DeniedAsync(() => bob.Leases.KeepAliveAsync(lease));
+
+        await store.Auth.DeleteUserAsync("ann");
+
+        await RefusedAsync(() => ann.Leases.KeepAliveAsync(lease), LoomErrorCode.InvalidToken);
+        foreach (ILoomReplica caller in (ILoomReplica[])[ann, bob, store.As(LoomIdentity.Anonymous)])
+        {
+            Assert.That((await caller.KeepAliveByIdAsync(lease)).Exists, Is.False);
+        }
+
+        await store.Auth.GrantRoleAsync("bob", "writer");
+        Assert.That((await bob.KeepAliveByIdAsync(lease)).Exists);
+        Assert.That((await bob.Leases.KeepAliveAsync(lease)).Exists);
+    }
+
+    [Test]
+    public async Task An_empty_password_is_neither_set_nor_accepted()
+    {
+        await RefusedAsync(() => store.Auth.AddUserAsync("bob", ""), LoomErrorCode.InvalidRequest);
+        await RefusedAsync(() => store.Auth.ChangePasswordAsync("ann", ""), LoomErrorCode.InvalidRequest);
+
+        byte[] imported = System.Text.Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword("", 4));
+        Assert.That(await new Loom.Store.Access.PasswordHashes(4).VerifyAsync("", imported, "", default), Is.False);
     }
 
     /// <summary>Who ends a lease, or adds to it, decides over the lives of its keys.</summary>

@@ -89,9 +89,28 @@ internal sealed class RawHttp2 : IDisposable
         }
     }
 
-    /// <summary>Begins a call of gRPC that stays open.</summary>
-    public Task OpenCallAsync(string method, string authority = "x")
+    /// <summary>Sends all but the last byte of a request of this size; gives the stream's number.</summary>
+    public async Task<int> LeaveUnfinishedAsync(string method, int bytes, string? token = null)
     {
+        await OpenCallAsync(method, token: token);
+        byte[] frame = new byte[5 + bytes - 1];
+        BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), bytes);
+        foreach (byte[] piece in frame.Chunk(16 << 10))
+        {
+            await WriteFrameAsync(Data, 0, lastStream, piece);
+        }
+
+        return lastStream;
+    }
+
+    /// <summary>Waits until the server has read all that was sent before.</summary>
+    public async Task SettleAsync() => await EndOfAsync(await CallAsync("/grpc.health.v1.Health/Check", []));
+
+    /// <summary>Begins a call of gRPC that stays open.</summary>
+    public Task OpenCallAsync(string method, string authority = "x", string? token = null)
+    {
+        byte[] login = token is null ? [] : [0, 5, .. "token"u8, (byte)token.Length, .. Encoding.ASCII.GetBytes(token)];
+
         // 0x83 is :method POST, 31 is the name content-type.
         byte[] path = Encoding.ASCII.GetBytes(method),
             type = [.. "application/grpc"u8];
@@ -109,6 +128,7 @@ internal sealed class RawHttp2 : IDisposable
             31 - 15,
             (byte)type.Length,
             .. type,
+            .. login,
         ];
         return WriteFrameAsync(Headers, EndHeaders, lastStream += 2, block);
     }

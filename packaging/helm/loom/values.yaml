@@ -38,9 +38,13 @@ extraVolumeMounts: []
 # The most that the members' /tmp may hold. An import keeps etcd's snapshot there.
 tmpSize: 10Gi
 
+# With true and no tls.peerSecret, the members use no TLS, and each pod that reaches port 2380 can read and change all keys.
+# This cannot be switched later.
+trustedNetwork: false
+
 # Each Secret has tls.crt, tls.key and ca.crt, as cert-manager makes them.
 tls:
-  # The members' certificate for each other. Without it, each pod that reaches port 2380 can pose as a member.
+  # The members' certificate for each other. Empty: the chart makes one. Set it if you use helm template or Argo CD.
   peerSecret: ""
   # The members' certificate for clients.
   serverSecret: ""

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Raft;
@@ -96,10 +97,14 @@ internal sealed class DataService(
     public override Task<ReadResponse> Read(ReadRequest request, ServerCallContext context) =>
         operations.ReadAsync(callers.For(context), request, context);
 
-    public override async Task<OpenSessionResponse> OpenSession(
-        OpenSessionRequest request,
-        ServerCallContext context
-    ) => new() { Session = await callers.For(context).OpenSessionAsync(request.Secret.Memory) };
+    public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
+    {
+        Account from = Account.OfAddress(context.GetHttpContext().Connection.RemoteIpAddress);
+        return new()
+        {
+            Session = await callers.For(context).OpenSessionAsync(request.Secret.Memory, $"{from.Network}"),
+        };
+    }
 
     public override Task<WriteResponse> Write(WriteRequest request, ServerCallContext context) =>
         operations.WriteAsync(callers.For(context), request, context);
@@ -140,6 +145,7 @@ internal sealed class DataService(
             await DataWatch.RunAsync(
                 await callers.RequireUserAsync(context),
                 HistoryOf(context),
+                CallTicket.Of(context.GetHttpContext()),
                 request,
                 responseStream,
                 ending.Token

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
 using Loom.Store.Model;
@@ -16,12 +17,13 @@ internal static class DataWatch
     public static async Task RunAsync(
         ILoomReplica caller,
         StoreHistory history,
+        CallTicket? ticket,
         Wire.WatchCreateRequest request,
         IServerStreamWriter<WatchNews> responses,
         CancellationToken ending
     )
     {
-        await using LoomWatchStream watches = caller.OpenWatches();
+        await using LoomWatchStream watches = caller.OpenWatches(ticket?.Watches);
         watches.Add(0, WatchTranslation.Query(request));
         long told = request.StartRevision - 1;
         await TellAsync(new WatchNews { Revision = told, Bookmark = true });

@@ -37,7 +37,9 @@ internal sealed class CallMetrics(bool measuresTime)
     public void Received(IMessage request) => Interlocked.Add(ref received, request.CalculateSize());
 
     /// <summary>Adds the size of a unary call's response to the bytes sent.</summary>
-    public void Sent(IMessage response) => Interlocked.Add(ref sent, response.CalculateSize());
+    public void Sent(IMessage response) => Sent(response.CalculateSize());
+
+    public void Sent(int bytes) => Interlocked.Add(ref sent, bytes);
 
     public void Write(PrometheusText text)
     {

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Admission;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -40,12 +41,13 @@ internal sealed class DashboardLogin(Logins logins)
         };
     }
 
-    public async Task<JsonObject> LogInAsync(DashboardCall call, ConnectionInfo connection)
+    public async Task<JsonObject> LogInAsync(DashboardCall call, HttpContext context)
     {
-        IPAddress? from = connection.RemoteIpAddress;
+        IPAddress? from = context.Connection.RemoteIpAddress;
         LoginRequest request = new(call.Text("user"), call.Text("password"), from, $"the page at {from}")
         {
             AllowsLocal = true,
+            Ticket = CallTicket.Of(context),
         };
         AuthToken token = await logins.LogInAsync(call.Store.Auth, request, call.Token);
         return new JsonObject { ["token"] = token.Text };

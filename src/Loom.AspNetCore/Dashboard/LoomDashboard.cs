@@ -138,7 +138,7 @@ internal sealed class LoomDashboard
         {
             JsonElement body = await DashboardCall.ReadBodyAsync(sent, limit.Token);
             DashboardCall call = new(caller, body, limit.Token);
-            JsonObject result = await RespondAsync(name, call, context.Connection);
+            JsonObject result = await RespondAsync(name, call, context);
             await SendAsync(context.Response, result, limit.Token);
         }
         finally
@@ -147,17 +147,17 @@ internal sealed class LoomDashboard
         }
     }
 
-    private Task<JsonObject> RespondAsync(string name, DashboardCall call, ConnectionInfo connection) =>
+    private Task<JsonObject> RespondAsync(string name, DashboardCall call, HttpContext context) =>
         name switch
         {
             // These calls wait for a quorum or for other members. They take no turn, so that they cannot block local
             // reads.
-            "login" => login.LogInAsync(call, connection),
+            "login" => login.LogInAsync(call, context),
             "grants" => DashboardLogin.GrantsAsync(call),
-            "change" => actions.ChangeAsync(call, connection),
-            "set" => actions.SetAsync(call, connection),
-            "transfer" => actions.TransferAsync(call, connection),
-            "steer" => actions.SteerAsync(call, connection),
+            "change" => actions.ChangeAsync(call, context.Connection),
+            "set" => actions.SetAsync(call, context.Connection),
+            "transfer" => actions.TransferAsync(call, context.Connection),
+            "steer" => actions.SteerAsync(call, context.Connection),
             "watches" => lists.WatchesAsync(call),
             "events" => lists.EventsAsync(call),
             "charts" => charts.ReadAsync(call),

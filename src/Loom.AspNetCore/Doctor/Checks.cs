@@ -389,6 +389,13 @@ internal static class Checks
         "Use https peer URLs with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file (LoomOptions.PeerTls). If a firewall admits only the members, add: --ignore peer-port-open."
     );
 
+    public static readonly Check UsersBypassed = Add(
+        "users-bypassed",
+        "The peer port bypasses users and roles",
+        "Users are enabled, but the peer port asks for no certificate. Any program that reaches it can join as an observer, and read and change all keys without a login.",
+        "Use https peer URLs with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file (LoomOptions.PeerTls). If a firewall admits only members and observers, add: --ignore users-bypassed."
+    );
+
     public static readonly Check VersionsDiffer = Add(
         "versions-differ",
         "The members run different versions",

@@ -56,7 +56,8 @@ internal static class SecurityRules
 
         if (one.Root.OpenPeerUrls.Count > 0)
         {
-            yield return Checks.PeerPortOpen.Warning(
+            Check check = one.Root.UsersEnabled == true ? Checks.UsersBypassed : Checks.PeerPortOpen;
+            yield return check.Warning(
                 $"{one.Name} takes any caller for a member at {Words.List(one.Root.OpenPeerUrls)}.",
                 one.Name
             );

@@ -12,5 +12,6 @@ internal static class NodeEvents
     public static readonly EventId ClientRefused = new(5003, nameof(ClientRefused));
     public static readonly EventId EndpointOpen = new(5004, nameof(EndpointOpen));
     public static readonly EventId LocalLogin = new(5011, nameof(LocalLogin));
+    public static readonly EventId ShareUsedUp = new(5015, nameof(ShareUsedUp));
     public static readonly EventId PageAction = new(5101, nameof(PageAction));
 }

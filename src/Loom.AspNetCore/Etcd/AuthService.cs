@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
 using Wire = Loom.Client.Protos.Etcd;
@@ -59,6 +60,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
             LoginRequest login = new(request.Name, request.Password, http.Connection.RemoteIpAddress, context.Peer)
             {
                 AllowsLocal = http.Request.Headers.ContainsKey(CallMetadata.AllowLocalLogin),
+                Ticket = CallTicket.Of(http),
             };
             AuthToken token = await logins.LogInAsync(auth, login, context.CancellationToken);
             return new Wire.AuthenticateResponse { Header = headers.At(token.Revision), Token = token.Text };

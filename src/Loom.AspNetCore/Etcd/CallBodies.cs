@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Google.Protobuf.Reflection;
 using Grpc.AspNetCore.Server;
+using Loom.AspNetCore.Etcd.Admission;
 using Microsoft.AspNetCore.Http.Features;
 using ServiceDescriptor = Google.Protobuf.Reflection.ServiceDescriptor;
 
@@ -44,6 +45,9 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
     public Task RunAsync(HttpContext context, RequestDelegate next) =>
         RunAsync(context, context.Request.Path.Value?.TrimEnd('/') ?? "", next);
 
+    /// <summary>Returns whether a path is that of a gRPC method, whose requests this class measures.</summary>
+    public bool Measures(PathString path) => shapes.ContainsKey(path.Value ?? "");
+
     /// <summary>Wraps the bodies of a gRPC request and its response, and then calls <paramref name="next"/>.</summary>
     /// <param name="context">The request.</param>
     /// <param name="method">The path of a gRPC method, as its service names it. Other requests pass unchanged.</param>
@@ -60,7 +64,8 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
         context.Features.Set<IRequestBodyPipeFeature>(requests);
         PacedResponse response = new(
             context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),
-            limits.ResponseTimeout
+            limits.ResponseTimeout,
+            CallTicket.Of(context) is { LoginFault: not null } stranger ? stranger : null
         );
         context.Features.Set<IHttpResponseBodyFeature>(response);
         return RunAsync(context, next, requests, response);
@@ -73,6 +78,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
         PacedResponse response
     )
     {
+        CallTicket.CurrentAccount = CallTicket.Of(context)?.Account;
         try
         {
             await next(context);

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Microsoft.Extensions.Primitives;
 
 namespace Loom.AspNetCore.Etcd;
@@ -18,8 +19,21 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
 
     public ILoomReplica For(ServerCallContext context) => For(context.GetHttpContext());
 
-    public ILoomReplica For(HttpContext context) =>
-        TokenOf(context.Request.Headers) is { } token ? store.As(logins?.Read(token) ?? LoomIdentity.FromToken(token))
+    public ILoomReplica For(HttpContext context)
+    {
+        // The gate's view is used only once, so that a stream which asks again notices that its token has expired.
+        if (CallTicket.Of(context) is { Caller: { } identified } ticket)
+        {
+            ticket.Caller = null;
+            return identified;
+        }
+
+        return Identify(context, TokenOf(context.Request.Headers));
+    }
+
+    /// <summary>Returns the view for a token, or without one for the certificate of the request's connection.</summary>
+    public ILoomReplica Identify(HttpContext context, string? token) =>
+        token is not null ? store.As(logins?.Read(token) ?? LoomIdentity.FromToken(token))
         : context.Features.Get<CertifiedUser>() is { } user ? store.As(user.Identity)
         : anonymous;
 

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
 using Loom.Store.Model;
@@ -38,7 +39,9 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
                 context.ResponseTrailers.Add(CallMetadata.Position, position);
             }
 
-            metrics.Sent((IMessage)response);
+            int bytes = ((IMessage)response).CalculateSize();
+            ChargeResponse(context, bytes);
+            metrics.Sent(bytes);
             call.End(context.Status.StatusCode);
             CallSpans.End(span, context.Status.StatusCode);
             return response;
@@ -96,6 +99,24 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         {
             call.End(exception);
             throw;
+        }
+    }
+
+    /// <summary>
+    /// Charges a response that is too small for the <see cref="ResponseBudget"/> to its caller, who could leave
+    /// thousands of them unread.
+    /// </summary>
+    private static void ChargeResponse(ServerCallContext context, int bytes)
+    {
+        if (
+            bytes is > CallGate.CallBytes / 4 and <= ResponseBudget.SmallBytes
+            && CallTicket.Of(context.GetHttpContext())?.TryTake(bytes) == false
+        )
+        {
+            throw new OutcomeUnknownException(
+                LoomErrorCode.Overloaded,
+                "The response was dropped, because this caller's open calls hold its whole share of the member's memory. A write may have been applied. Make fewer calls at a time."
+            );
         }
     }
 

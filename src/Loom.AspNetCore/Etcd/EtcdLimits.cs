@@ -59,6 +59,19 @@ internal sealed record EtcdLimits
 
     public long ResponseMemoryBytes { get; init; } = ResponseMemory.Default;
 
+    /// <summary>
+    /// The memory for all open calls, with their requests and watches. By default it is a quarter of the memory that the
+    /// process may use, but always enough for several of the largest requests.
+    /// </summary>
+    public long CallMemoryBytes
+    {
+        get =>
+            field > 0
+                ? field
+                : Math.Max(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 8 * RequestBudget.LargestCost(this));
+        init;
+    }
+
     /// <summary>How long a large response waits for memory before its call is refused.</summary>
     public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -193,10 +193,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
             {
                 // The stream's token is not passed. The renewal is on its way anyway, and a cancellable wait would cost
                 // more than the rest of it.
-                Task<LeaseRenewal> result = store.Leases.KeepAliveAsync(
-                    new LeaseId(requests.Current.ID),
-                    CancellationToken.None
-                );
+                Task<LeaseRenewal> result = store.KeepAliveByIdAsync(new LeaseId(requests.Current.ID));
                 await results.WriteAsync(result, cancellationToken);
             }
 

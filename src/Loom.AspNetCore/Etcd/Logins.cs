@@ -1,8 +1,9 @@
 using System.Net;
 using System.Security.Cryptography;
+using System.Threading.RateLimiting;
 using Loom.AspNetCore.Errors;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Tokens;
-using Loom.Platform.Tls;
 using Loom.Raft.Platform;
 
 namespace Loom.AspNetCore.Etcd;
@@ -13,7 +14,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <remarks>A login needs a quorum, but operators need their tools most when there is none. So Loom's own tools may
 /// fall back to a <i>local login</i>: this member checks the password against its own state, and signs a token that
 /// only this process accepts (decision 0016).</remarks>
-internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedTokens? signed = null)
+internal sealed class Logins(RefusedLogins refused, LoginPace pace, ILogger<Logins> log, SignedTokens? signed = null)
 {
     private const string LocalPrefix = "local-";
 
@@ -49,6 +50,10 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
     {
         // Only a replica can check a password, and only a replica serves logins.
         LoomAuth ofReplica = (LoomAuth)auth;
+        RateLimitLease? place = await pace.EnterAsync(request, cancellationToken);
+
+        // A hash takes long enough for a flood to evict its call. The queue of passwords bounds such calls.
+        request.Ticket?.Keep();
         try
         {
             return request.AllowsLocal
@@ -58,8 +63,14 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         catch (LoomException exception)
             when (exception.Code is LoomErrorCode.AuthenticationFailed or LoomErrorCode.NoPasswordUser)
         {
-            refused.Add(request.User, request.Peer);
+            refused.Add(request.User, request.Peer, request.From);
+            pace.Penalize(place);
+            place = null;
             throw;
+        }
+        finally
+        {
+            place?.Dispose();
         }
     }
 
@@ -138,7 +149,13 @@ internal sealed class LoginRequest(string user, string password, IPAddress? addr
     /// The network that the caller's IP address belongs to. Password checks are queued by network and served in turn,
     /// so that a flood of logins from one network cannot shut out the others.
     /// </summary>
-    public string Origin => address is null ? "" : UnfinishedHandshakes<object>.NetworkOf(address).ToString();
+    public string Origin => address is null ? "" : $"{From.Network}";
+
+    /// <summary>The account of the caller's address.</summary>
+    public Account From => Account.OfAddress(address);
+
+    /// <summary>The ticket of the call that carries the login.</summary>
+    public CallTicket? Ticket { get; init; }
 
     /// <summary>True if the caller accepts a token that is valid only on this member.</summary>
     public bool AllowsLocal { get; init; }

@@ -154,13 +154,30 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         Span<byte> header = stackalloc byte[HeaderBytes];
         buffer.Slice(0, HeaderBytes).CopyTo(header);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[1..]);
+        RequireLogin(length, 0);
         if (buffer.Length - HeaderBytes >= length)
         {
+            // The later requests of a stream that have already arrived take memory too.
+            if (!budget.TryCharge(buffer.Length))
+            {
+                throw Busy();
+            }
+
             Require(length, shape.CountFields(buffer.Slice(HeaderBytes, length), budget.MaxParts));
         }
         else if (!read.IsCompleted)
         {
             Require(buffer.Length, 0);
+        }
+    }
+
+    private static RpcException Busy() => EtcdError.Refused(LoomErrorCode.Overloaded);
+
+    private void RequireLogin(long bytes, int fields)
+    {
+        if (budget.LoginFault(bytes, fields) is { } fault)
+        {
+            throw EtcdError.Refused(fault);
         }
     }
 
@@ -194,10 +211,11 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
                 );
         }
 
+        RequireLogin(bytes, fields);
         if (!TryGrow(bytes, fields))
         {
             Give();
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, EtcdError.TooManyRequests));
+            throw Busy();
         }
 
         if (held > before)

@@ -1,3 +1,5 @@
+using Loom.AspNetCore.Etcd.Admission;
+
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
@@ -15,10 +17,10 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
     public const int FreeBytes = 64 * 1024;
 
     private readonly Lock gate = new();
-    private readonly ConnectionBytes taken = new();
+    private readonly Holdings taken = new(bytes, share);
 
     /// <summary>The max number of bytes that the requests of one connection may hold.</summary>
-    public long Share => Math.Min(bytes, share);
+    public long Share { get; } = Math.Min(bytes, share);
 
     public long Taken => taken.Total;
 
@@ -38,7 +40,7 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
     /// Raises the bytes that a call holds until they cover <paramref name="needed"/>. Returns false if the budget has
     /// no room, and the call then keeps what it held.
     /// </summary>
-    public bool TryGrow(string connection, ref long held, long needed)
+    public bool TryGrow(Holder holder, ref long held, long needed)
     {
         if (needed <= FreeBytes || needed <= held)
         {
@@ -48,12 +50,12 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
         long more = ((needed + FreeBytes - 1) / FreeBytes * FreeBytes) - held;
         lock (gate)
         {
-            if (taken.Total + more > bytes || taken.Of(connection) + more > share)
+            if (!taken.HasRoom(more) || !taken.IsWithinShare(holder, more))
             {
                 return false;
             }
 
-            taken.Add(connection, more);
+            taken.Add(holder, more);
         }
 
         held += more;
@@ -61,13 +63,13 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
     }
 
     /// <summary>Returns all bytes that a call holds to the budget.</summary>
-    public void Give(string connection, ref long held)
+    public void Give(Holder holder, ref long held)
     {
         if (held != 0)
         {
             lock (gate)
             {
-                taken.Add(connection, -held);
+                taken.Add(holder, -held);
             }
 
             held = 0;

@@ -1,10 +1,10 @@
 using Loom.AspNetCore.Errors;
-using Loom.Raft.Platform;
+using Loom.AspNetCore.Etcd.Admission;
 
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Logs logins with a wrong name or password. It writes at most one line every ten seconds, with the number of such
+/// Logs logins with a wrong name or password. It writes at most one line for an address every ten seconds, with the number of such
 /// logins since the last line, so that a client that guesses passwords cannot fill a disk. The name that the client has
 /// sent is sanitized first.
 /// </summary>
@@ -12,13 +12,13 @@ internal sealed class RefusedLogins(ILogger<RefusedLogins> log)
 {
     private const int LongestName = 64;
 
-    private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
+    private readonly AccountLines lines = new();
     private long count;
 
-    public void Add(string user, string peer)
+    public void Add(string user, string peer, Account from)
     {
         Interlocked.Increment(ref count);
-        if (line.TryTake())
+        if (lines.TryTake(from))
         {
             log.LogWarning(
                 NodeEvents.LoginRefused,

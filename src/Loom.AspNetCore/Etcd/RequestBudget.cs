@@ -1,17 +1,25 @@
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Limits the memory that requests may cost: each one alone, and all that are being read together. The limit is needed
-/// because a caller can send a request without a password, and two bytes of it can become an object of a hundred. gRPC,
+/// because two bytes of a request can become an object of a hundred. gRPC,
 /// the JSON gateway and the dashboard share one budget.
 /// </summary>
 /// <param name="maxJsonBytes">The max size of one request as JSON text. gRPC has its own limit for a message.</param>
 /// <param name="maxParts">The max number of parts in one request. A part is a protobuf field or a JSON value.</param>
 /// <param name="budget">The memory for all requests that are being read.</param>
 /// <param name="connection">The id of the connection whose share these requests count towards.</param>
-internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget budget, string connection = "")
+/// <param name="ticket">The ticket of the call, whose account is charged for requests of any size.</param>
+internal sealed class RequestBudget(
+    int maxJsonBytes,
+    int maxParts,
+    MemoryBudget budget,
+    string connection = "",
+    CallTicket? ticket = null
+)
 {
     /// <summary>
     /// The size up to which a request needs no memory from the shared budget, whatever is in it. Each protobuf field or
@@ -51,20 +59,24 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     private const int PartOfMemory = 16;
     private const int LargestAtATime = 4;
 
+    /// <summary>The max size of a request without a login. Logins and renewals are far smaller.</summary>
+    private const int StrangerBytes = 16 << 10;
+
+    private Holder Holder => new(ticket?.Account, connection);
+
     public int MaxJsonBytes => maxJsonBytes;
 
     public int MaxParts => maxParts;
 
-    public static RequestBudget For(EtcdLimits limits)
-    {
-        int bytes = (int)Math.Min(int.MaxValue, (long)limits.MaxMessageBytes * JsonGrowth);
-        int parts = (int)Math.Min(int.MaxValue, PlainParts + ((long)limits.MaxTxnOperations * PartsPerOperation));
-        return new RequestBudget(
-            bytes,
-            parts,
-            MemoryBudget.OfMemory(PartOfMemory, LargestAtATime * Cost(bytes, parts))
+    public static RequestBudget For(EtcdLimits limits) =>
+        new(
+            JsonBytesOf(limits),
+            PartsOf(limits),
+            MemoryBudget.OfMemory(PartOfMemory, LargestAtATime * LargestCost(limits))
         );
-    }
+
+    /// <summary>Returns the memory that the largest request of etcd's API takes.</summary>
+    public static long LargestCost(EtcdLimits limits) => Cost(JsonBytesOf(limits), PartsOf(limits));
 
     /// <summary>
     /// Returns an instance that shares this memory budget, but has other limits for one request: on its bytes as JSON,
@@ -85,18 +97,36 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     }
 
     /// <summary>
-    /// Returns a view of the same budget for one call, whose memory counts towards the share of its connection.
+    /// Returns a view of the same budget for one call, whose memory counts towards the shares of its account and
+    /// its connection.
     /// </summary>
-    public RequestBudget Of(HttpContext call) => new(maxJsonBytes, maxParts, budget, call.Connection.Id ?? "");
+    public RequestBudget Of(HttpContext call) =>
+        new(maxJsonBytes, maxParts, budget, call.Connection.Id ?? "", CallTicket.Of(call));
+
+    /// <summary>
+    /// Returns the error for a request that is too large for a caller without a login, or null. So such a caller never
+    /// takes any of the memory for large requests.
+    /// </summary>
+    public LoomErrorCode? LoginFault(long bytes, int parts) =>
+        bytes > StrangerBytes || Cost(bytes, parts) > MemoryBudget.FreeBytes ? ticket?.LoginFault : null;
+
+    /// <inheritdoc cref="CallTicket.TryCoverRequest"/>
+    public bool TryCharge(long bytes) => ticket?.TryCoverRequest(bytes) != false;
 
     /// <summary>
     /// Reserves more memory for a request that is being read, until <paramref name="held"/> covers its bytes and its
     /// parts (fields or JSON values) so far. Returns false if the budget has no room.
     /// </summary>
     public bool TryGrow(ref long held, long bytes, int parts) =>
-        budget.TryGrow(connection, ref held, Cost(bytes, parts));
+        TryCharge(Cost(bytes, parts)) && budget.TryGrow(Holder, ref held, Cost(bytes, parts));
 
-    public void Give(ref long held) => budget.Give(connection, ref held);
+    public void Give(ref long held) => budget.Give(Holder, ref held);
+
+    private static int JsonBytesOf(EtcdLimits limits) =>
+        (int)Math.Min(int.MaxValue, (long)limits.MaxMessageBytes * JsonGrowth);
+
+    private static int PartsOf(EtcdLimits limits) =>
+        (int)Math.Min(int.MaxValue, PlainParts + ((long)limits.MaxTxnOperations * PartsPerOperation));
 
     private static long Cost(long bytes, int parts) => bytes + ((long)parts * BytesPerPart);
 }

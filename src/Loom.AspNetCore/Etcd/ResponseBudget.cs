@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 
 namespace Loom.AspNetCore.Etcd;
@@ -129,7 +130,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     /// value still uses the reserved pool.
     /// </summary>
     private ResponseMemory.Lease? Request(HttpContext call, long needed) =>
-        (needed <= bytes / 64 ? values : ranges).Request(call.Connection.Id ?? "", needed);
+        (needed <= bytes / 64 ? values : ranges).Request(Holder.Of(call), needed);
 
     private void HoldUntilSent(HttpResponse response, ResponseMemory.Lease lease, long held) =>
         response.OnCompleted(() =>

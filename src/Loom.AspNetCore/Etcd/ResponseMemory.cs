@@ -1,10 +1,12 @@
+using Loom.AspNetCore.Etcd.Admission;
+
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// A pool of memory that responses share while they are read and sent, with a queue of those that wait for it.
 /// </summary>
-/// <remarks>No connection holds more than its share, and a response that is larger than a share counts as one share.
-/// Responses are served first come, first served, but one that waits only for its own connection's share holds up no
+/// <remarks>No account or connection holds more than its share, and a response that is larger than a share counts as one share.
+/// Responses are served first come, first served, but one that waits only for its own share holds up no
 /// other.</remarks>
 /// <param name="bytes">The memory for all responses together.</param>
 /// <param name="share">The limit for the responses of one connection. It is less than <paramref name="bytes"/>.</param>
@@ -14,25 +16,28 @@ internal sealed class ResponseMemory(long bytes, long share)
 
     private readonly Lock gate = new();
     private readonly LinkedList<Lease> waiting = [];
-    private readonly ConnectionBytes taken = new();
+    private readonly Holdings taken = new(bytes, share);
+    private readonly Holdings places = new(MostWaiting, MostWaiting);
+    private readonly long maxCounted = share;
 
     public long Taken => taken.Total;
 
     /// <summary>
-    /// Requests <paramref name="needed"/> bytes for a response on this connection. They are granted at once or later,
+    /// Requests <paramref name="needed"/> bytes for a response of this holder. They are granted at once or later,
     /// and the caller must dispose of the returned reservation in both cases.
     /// </summary>
     /// <returns>The lease, or null if too many responses are waiting already.</returns>
-    public Lease? Request(string connection, long needed)
+    public Lease? Request(Holder holder, long needed)
     {
         lock (gate)
         {
-            if (waiting.Count >= MostWaiting)
+            if (!places.HasRoom(1) || !places.IsWithinShare(holder, 1))
             {
                 return null;
             }
 
-            Lease lease = new(this, connection, Math.Min(needed, share));
+            Lease lease = new(this, holder, Math.Min(needed, maxCounted));
+            places.Add(holder, 1);
             waiting.AddLast(lease);
             Admit();
             return lease;
@@ -43,9 +48,13 @@ internal sealed class ResponseMemory(long bytes, long share)
     {
         lock (gate)
         {
-            if (!waiting.Remove(lease))
+            if (waiting.Remove(lease))
             {
-                taken.Add(lease.Connection, -lease.Bytes);
+                places.Add(lease.Holder, -1);
+            }
+            else
+            {
+                taken.Add(lease.Holder, -lease.Bytes);
             }
 
             Admit();
@@ -58,18 +67,19 @@ internal sealed class ResponseMemory(long bytes, long share)
         {
             next = node.Next;
             Lease lease = node.Value;
-            if (taken.Of(lease.Connection) + lease.Bytes > share)
+            if (!taken.IsWithinShare(lease.Holder, lease.Bytes))
             {
                 continue;
             }
 
-            if (taken.Total + lease.Bytes > bytes)
+            if (!taken.HasRoom(lease.Bytes))
             {
                 return;
             }
 
             waiting.Remove(node);
-            taken.Add(lease.Connection, lease.Bytes);
+            places.Add(lease.Holder, -1);
+            taken.Add(lease.Holder, lease.Bytes);
             lease.Granted.SetResult();
         }
     }
@@ -77,11 +87,11 @@ internal sealed class ResponseMemory(long bytes, long share)
     /// <summary>
     /// The memory that one response holds or waits for. Disposing of it releases the memory, or leaves the queue.
     /// </summary>
-    internal sealed class Lease(ResponseMemory budget, string connection, long bytes) : IDisposable
+    internal sealed class Lease(ResponseMemory budget, Holder holder, long bytes) : IDisposable
     {
         private int isReleased;
 
-        public string Connection => connection;
+        public Holder Holder => holder;
 
         public long Bytes => bytes;
 

@@ -150,7 +150,7 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
     /// <summary>
     /// Writes an error into the headers, which is where a gRPC response without a message has its trailers.
     /// </summary>
-    private static void Refuse(IHeaderDictionary trailers, RpcException refusal)
+    internal static void Refuse(IHeaderDictionary trailers, RpcException refusal)
     {
         trailers.GrpcStatus = ((int)refusal.StatusCode).ToString(CultureInfo.InvariantCulture);
         trailers.GrpcMessage = Escape(refusal.Status.Detail);

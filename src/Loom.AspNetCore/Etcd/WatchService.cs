@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -23,13 +24,15 @@ internal sealed class WatchService(
         {
             ILoomReplica caller = callers.For(context);
             await SettleAsync(caller, ending.Token);
-            await using LoomWatchStream watches = caller.OpenWatches();
+            CallTicket? ticket = CallTicket.Of(context.GetHttpContext());
+            await using LoomWatchStream watches = caller.OpenWatches(ticket?.Watches);
             using WatchSession session = new(
                 store,
                 watches,
                 headers,
                 limits,
-                new WatchResponses(responseStream, context.GetHttpContext().Response.BodyWriter)
+                new WatchResponses(responseStream, context.GetHttpContext().Response.BodyWriter),
+                ticket
             );
             await session.RunAsync(requestStream, ending);
         });

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -16,10 +17,14 @@ internal sealed class WatchSession(
     LoomWatchStream watches,
     HeaderSource headers,
     EtcdLimits limits,
-    WatchResponses responses
+    WatchResponses responses,
+    CallTicket? ticket = null
 ) : IDisposable
 {
     private const long NoWatch = -1;
+
+    // The memory that an open watch is charged, beside its keys.
+    private const int WatchBytes = 512;
 
     // The max number of ids of canceled watches that are remembered. Further ids are free again at once.
     private const int MaxCanceled = 65_536;
@@ -31,6 +36,7 @@ internal sealed class WatchSession(
     private readonly SemaphoreSlim turn = new(1, 1);
     private readonly HashSet<long> fragmented = [];
     private readonly HashSet<long> canceled = [];
+    private readonly Dictionary<long, int> charged = [];
     private long nextId;
 
     /// <summary>
@@ -130,7 +136,7 @@ internal sealed class WatchSession(
                 return CreateAsync(request.CreateRequest, writing);
             case Wire.WatchRequest.RequestUnionOneofCase.CancelRequest
                 when watches.Remove(request.CancelRequest.WatchId) || canceled.Contains(request.CancelRequest.WatchId):
-                fragmented.Remove(request.CancelRequest.WatchId);
+                Forget(request.CancelRequest.WatchId);
                 canceled.Remove(request.CancelRequest.WatchId);
                 return responses.WriteAsync(
                     new()
@@ -187,6 +193,13 @@ internal sealed class WatchSession(
             return RefuseAsync(EtcdError.DuplicateWatch, writing);
         }
 
+        int bytes = WatchBytes + request.Key.Length + request.RangeEnd.Length;
+        if (ticket?.TryTake(bytes) == false)
+        {
+            return RefuseAsync(EtcdError.TooManyRequests, writing);
+        }
+
+        charged[id] = bytes;
         Revision revision;
         try
         {
@@ -195,6 +208,7 @@ internal sealed class WatchSession(
         catch (LoomException exception)
             when (exception.Code == LoomErrorCode.InvalidRequest || EtcdError.DenialOf(exception) is not null)
         {
+            Forget(id);
             return RefuseAsync(EtcdError.DenialOf(exception) ?? exception.Message, writing);
         }
 
@@ -220,6 +234,16 @@ internal sealed class WatchSession(
     /// </summary>
     private bool IsTaken(long id) => watches.Contains(id) || canceled.Contains(id);
 
+    /// <summary>Drops what this stream keeps for a watch that has ended, and releases its charge.</summary>
+    private void Forget(long id)
+    {
+        fragmented.Remove(id);
+        if (charged.Remove(id, out int bytes))
+        {
+            ticket?.Give(bytes);
+        }
+    }
+
     private Task RefuseAsync(string reason, CancellationToken writing) =>
         responses.WriteAsync(
             new()
@@ -238,7 +262,7 @@ internal sealed class WatchSession(
         long id = message.Watch ?? NoWatch;
         if (message.End is WatchCompactedException compacted)
         {
-            fragmented.Remove(id);
+            Forget(id);
             if (canceled.Count < MaxCanceled)
             {
                 canceled.Add(id);
@@ -260,7 +284,7 @@ internal sealed class WatchSession(
         if (message.End is { } denied && EtcdError.DenialOf(denied) is { } reason)
         {
             // A permission was taken away meanwhile.
-            fragmented.Remove(id);
+            Forget(id);
             await responses.WriteAsync(
                 new()
                 {

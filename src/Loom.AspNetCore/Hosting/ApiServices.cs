@@ -3,6 +3,7 @@ using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Clients;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Metrics;
@@ -43,7 +44,11 @@ internal static class ApiServices
         services.AddSingleton<OpenStreams>();
         services.AddSingleton<SharedClaims>();
         services.AddSingleton<RefusedLogins>();
+        services.AddSingleton(_ => new LoginPace(TimeProvider.System));
         services.AddSingleton<Logins>();
+        services.AddSingleton(RequestBudget.For(settings.Limits));
+        services.AddSingleton<CallBodies>();
+        services.AddSingleton<CallGate>();
 
         services.AddSingleton<KvService>();
         services.AddSingleton<ShortCalls>();

@@ -1,10 +1,15 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Options;
 
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// A logger factory that drops three errors which gRPC logs with a stack trace. They say nothing about the node, and
-/// would only alarm its operator.
+/// would only alarm its operator. gRPC's other lines are charged to the caller, who can cause them at will
+/// (<see cref="AccountLines"/>).
 /// </summary>
 /// <remarks>
 /// <list type="bullet">
@@ -24,6 +29,8 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
     private const string Reset = "The client reset the request stream.";
     private const string Aborted = "The request stream was aborted.";
 
+    private readonly AccountLines lines = new();
+
     /// <summary>
     /// Registers this logger factory in a host, so that three harmless errors of gRPC stay out of the host's log.
     /// </summary>
@@ -37,13 +44,15 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
         ));
 
     public ILogger CreateLogger(string categoryName) =>
-        categoryName == Category ? new Calls(inner.CreateLogger(categoryName)) : inner.CreateLogger(categoryName);
+        categoryName == Category
+            ? new Calls(inner.CreateLogger(categoryName), lines)
+            : inner.CreateLogger(categoryName);
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
     public void Dispose() => inner.Dispose();
 
-    private sealed class Calls(ILogger inner) : ILogger
+    private sealed class Calls(ILogger inner, AccountLines lines) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
@@ -58,12 +67,27 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
             Func<TState, Exception?, string> formatter
         )
         {
-            if (
-                exception
-                is not (InvalidOperationException { Source: Kestrel } or IOException { Message: Reset or Aborted })
-            )
+            if (exception is InvalidOperationException { Source: Kestrel } or IOException { Message: Reset or Aborted })
+            {
+                return;
+            }
+
+            // Debug lines are not counted, because an operator has asked for them.
+            if (logLevel <= LogLevel.Debug || CallTicket.CurrentAccount is not { } account)
             {
                 inner.Log(logLevel, eventId, state, exception, formatter);
+            }
+            else if (lines.TryTake(account, HashCode.Combine(eventId.Id, exception?.GetType())))
+            {
+                // A stack trace says nothing about a request that was malformed, refused or evicted.
+                bool isOfCaller =
+                    exception?.GetBaseException()
+                    is InvalidProtocolBufferException
+                        or RpcException
+                        or ConnectionAbortedException;
+                string reason = isOfCaller ? $" {exception!.Message}" : "";
+                string text = $"{formatter(state, exception)}{reason} The caller is {account}.";
+                inner.Log(logLevel, eventId, text, isOfCaller ? null : exception, static (line, _) => line);
             }
         }
     }

@@ -2,11 +2,13 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Loom.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
 
 namespace Loom.AspNetCore.Mapping;
 
@@ -18,6 +20,12 @@ namespace Loom.AspNetCore.Mapping;
 internal sealed class ClientEndpoint(string name, string? storeName) : IRouteConstraint
 {
     private volatile EndpointConfiguration? configured;
+
+    private enum Source
+    {
+        ThisMachine,
+        OtherMachine,
+    }
 
     public string Name => name;
 
@@ -41,13 +49,36 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
     public X509Certificate2? Certificate =>
         configured is { IsHttps: true } endpoint ? endpoint.HttpsOptions.ServerCertificate : null;
 
-    /// <summary>True if other machines can reach the endpoint, and need no client certificate.</summary>
+    /// <summary>
+    /// True if other machines can reach the endpoint, and need no certificate that the application checks. Without such
+    /// a check, Kestrel accepts the certificates of every public CA.
+    /// </summary>
     public bool TakesStrangers =>
-        configured is { ListenOptions.IPEndPoint: { } bound } endpoint
-        && !IPAddress.IsLoopback(bound.Address)
-        && !(
-            endpoint.IsHttps && endpoint.HttpsOptions.ClientCertificateMode == ClientCertificateMode.RequireCertificate
-        );
+        IsBeyondLoopback
+        && configured
+            is not {
+                IsHttps: true,
+                HttpsOptions:
+                {
+                    ClientCertificateMode: ClientCertificateMode.RequireCertificate,
+                    ClientCertificateValidation: not null
+                }
+            };
+
+    /// <summary>The store's <see cref="LoomOptions.TrustedNetwork"/>, once Kestrel has started.</summary>
+    public bool IsNetworkTrusted { get; private set; }
+
+    private bool IsBeyondLoopback =>
+        configured is { ListenOptions.IPEndPoint: { } bound } && !IPAddress.IsLoopback(bound.Address);
+
+    /// <summary>
+    /// Returns whether a request comes from another machine, in a network that is not trusted, and without a checked
+    /// certificate. The socket decides, and not the request's address, which middleware may take from a header.
+    /// </summary>
+    public bool IsUntrusted(HttpContext context) =>
+        !IsNetworkTrusted
+        && TakesStrangers
+        && context.Features.Get<IConnectionItemsFeature>()?.Items[this] is not Source.ThisMachine;
 
     /// <summary>Checks that no other client endpoint has the same store or the same name.</summary>
     /// <exception cref="InvalidOperationException">The store or the name is taken.</exception>
@@ -116,6 +147,12 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
             ? peer.Host
             : "localhost";
 
+    private static Source SourceOf(ConnectionContext connection) =>
+        connection is { RemoteEndPoint: IPEndPoint remote, LocalEndPoint: IPEndPoint local }
+        && remote.Address.Equals(local.Address)
+            ? Source.ThisMachine
+            : Source.OtherMachine;
+
     private string Url(IConfiguration configuration) =>
         configuration[$"Kestrel:Endpoints:{name}:Url"] is { Length: > 0 } url
             ? url
@@ -128,6 +165,14 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
     {
         configured = endpoint;
         ListenOptions listen = endpoint.ListenOptions;
+        IsNetworkTrusted = listen
+            .ApplicationServices.GetRequiredService<IOptionsMonitor<LoomOptions>>()
+            .Get(Key)
+            .TrustedNetwork;
+        if (IsBeyondLoopback && !endpoint.IsHttps && !IsNetworkTrusted)
+        {
+            throw EndpointProtection.NoTls(name, BoundUrl);
+        }
 
         // Set this only if it differs, because Kestrel logs a warning when both protocols are asked for without TLS.
         if (!listen.Protocols.HasFlag(HttpProtocols.Http1AndHttp2))
@@ -138,7 +183,7 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         listen.Use(next =>
             connection =>
             {
-                connection.Items[this] = this;
+                connection.Items[this] = SourceOf(connection);
                 return EndpointConnections.RunAsync(next, connection, endpoint.IsHttps);
             }
         );

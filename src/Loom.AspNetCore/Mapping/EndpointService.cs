@@ -1,13 +1,11 @@
 using Loom.AspNetCore.Errors;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
-using Microsoft.AspNetCore.Authorization;
 
 namespace Loom.AspNetCore.Mapping;
 
 /// <summary>
-/// Starts the API of a store once the server listens, and logs one warning if any caller could read and change all
-/// keys.
+/// Starts the API of a store once the server listens, and logs one warning if nothing checks its callers.
 /// </summary>
 internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endpoint) : BackgroundService
 {
@@ -40,9 +38,11 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
                     .CreateLogger("Loom.Server.Port")
                     .LogWarning(
                         NodeEvents.EndpointOpen,
-                        "Any program that reaches {Url} can read and change all keys. Add users (loom auth enable). "
-                            + "Or require client certificates, or call MapLoom().RequireAuthorization(), or listen on 127.0.0.1 only",
-                        endpoint.BoundUrl
+                        "Any program that reaches {Url} {Effect}. " + EndpointProtection.Advice,
+                        endpoint.BoundUrl,
+                        endpoint.IsNetworkTrusted
+                            ? "can read and change all keys"
+                            : "from another machine is refused, because nothing checks its rights"
                     );
             }
         }
@@ -70,24 +70,22 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
     private PortReport Facts() =>
         new()
         {
-            OpenUrls = endpoint is { TakesStrangers: true, BoundUrl: { } url } && HasOpenRoute() ? [url] : [],
+            OpenUrls =
+                endpoint is { TakesStrangers: true, IsNetworkTrusted: true, BoundUrl: { } url } && HasOpenRoute()
+                    ? [url]
+                    : [],
             Certificates = Certificates(),
         };
 
     private IReadOnlyList<CertificateReport> Certificates() =>
         endpoint.Certificate is { } shown ? [CertificateReport.Of("client certificate", "", shown)] : [];
 
-    /// <summary>
-    /// Returns whether any route of the store is mapped without authorization. A fallback policy does not count as
-    /// protection, because a route may bypass it, and that cannot be seen here.
-    /// </summary>
+    /// <summary>Returns whether any route of the store is mapped without a policy of the application.</summary>
     private bool HasOpenRoute() =>
         host.GetRequiredService<EndpointDataSource>()
             .Endpoints.Select(route => route.Metadata)
             .Where(route => route.GetMetadata<ClientEndpoint>() == endpoint)
-            .Any(route =>
-                route.GetMetadata<IAllowAnonymous>() is not null || route.GetMetadata<IAuthorizeData>() is null
-            );
+            .Any(route => !EndpointProtection.HasPolicy(route));
 
     /// <summary>
     /// Returns whether users are enabled. Only a cluster with a leader can tell, so it retries until there is one or

@@ -2,10 +2,13 @@ using Grpc.AspNetCore.Server;
 using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Dashboard;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
 using Loom.AspNetCore.Metrics;
+using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 using Microsoft.AspNetCore.Http.Features;
@@ -23,6 +26,7 @@ namespace Loom.AspNetCore.Mapping;
 internal sealed class HostedApi : IAsyncDisposable
 {
     private readonly ClientEndpoint endpoint;
+    private readonly ILoomReplica store;
     private readonly ServiceProvider services;
     private readonly SharedServices shared;
     private readonly CallBodies bodies;
@@ -31,15 +35,15 @@ internal sealed class HostedApi : IAsyncDisposable
     public HostedApi(IServiceProvider host, ClientEndpoint endpoint)
     {
         this.endpoint = endpoint;
-        ILoomReplica store = Stores.Find(host, endpoint.StoreName);
+        store = Stores.Find(host, endpoint.StoreName);
         LoomOptions options = host.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(endpoint.Key);
         ApiSettings settings = SettingsOf(options);
         services = CreateServices(host, settings, store);
         services.GetRequiredService<NodeAddresses>().Advertised = options.AdvertiseClientUrls;
         shared = new SharedServices(services);
 
-        RequestBudget budget = RequestBudget.For(settings.Limits);
-        bodies = new CallBodies(budget, settings.Limits);
+        RequestBudget budget = services.GetRequiredService<RequestBudget>();
+        bodies = services.GetRequiredService<CallBodies>();
         OwnRoutes routes = new(services);
         routes.MapGrpcApi();
         routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, budget));
@@ -77,7 +81,11 @@ internal sealed class HostedApi : IAsyncDisposable
                 pattern.RawText == LoomDashboard.Route
                     ? inner.RequestDelegate!
                     : context => ServeAsync(context, method, inner.RequestDelegate!);
-            group.Map(pattern, serve).WithDisplayName("Loom " + pattern.RawText);
+            bool isApi =
+                method.Length > 0
+                || pattern.RawText == LoomDashboard.Route
+                || JsonGateway.Routes.Contains(pattern.RawText);
+            group.Map(pattern, context => AdmitAsync(context, isApi, serve)).WithDisplayName("Loom " + pattern.RawText);
         }
 
         return group;
@@ -126,6 +134,29 @@ internal sealed class HostedApi : IAsyncDisposable
         // gRPC's catch-all routes for unknown services would take the calls of the application's own services.
         own.Configure<GrpcServiceOptions>(grpc => grpc.IgnoreUnknownServices = true);
         return own.BuildServiceProvider();
+    }
+
+    /// <summary>Passes a request through the gate. Probes and metrics show no keys, so they need no protection.</summary>
+    private Task AdmitAsync(HttpContext context, bool isApi, RequestDelegate serve)
+    {
+        // This is checked for each call, because users are replicated state, and can be disabled at any time.
+        LoomStateMachine? state = IsStoreOpen ? ((LoomStore)store).Replica.Machine : null;
+        if (
+            isApi
+            && endpoint.IsUntrusted(context)
+            && state is not { Current.Auth.State.IsEnabled: true }
+            && !EndpointProtection.HasPolicy(context.GetEndpoint()!.Metadata)
+        )
+        {
+            // A member without data cannot tell yet, so its clients must try again or go to another one.
+            bool canTell = state is { IsAwaited: false };
+            return CallGate.RefuseAsync(
+                context,
+                canTell ? EndpointProtection.NoAuthorization() : EtcdError.Refused(LoomErrorCode.NotInitialized)
+            );
+        }
+
+        return state is not null ? services.GetRequiredService<CallGate>().RunAsync(context, serve) : serve(context);
     }
 
     private async Task ServeAsync(HttpContext context, string method, RequestDelegate serve)

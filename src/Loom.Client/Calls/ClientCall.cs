@@ -6,14 +6,8 @@ namespace Loom.Client.Calls;
 /// <summary>Classifies a call by whether it is safe to retry.</summary>
 internal enum CallKind
 {
-    /// <summary>A read, which is always safe to retry.</summary>
+    /// <summary>A read or the renewal of a lease, which is always safe to retry.</summary>
     Read,
-
-    /// <summary>
-    /// A lease renewal. It is retried like a read, and needs no login, because a refused login must not let a lease
-    /// expire.
-    /// </summary>
-    Renewal,
 
     /// <summary>
     /// A write with a sequence number in the session that the client has opened at the cluster. A retry is safe,

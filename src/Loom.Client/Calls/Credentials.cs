@@ -74,11 +74,6 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
             return headers = HeadersOf(known);
         }
 
-        if (call.Kind == CallKind.Renewal)
-        {
-            return HeadersOf(null);
-        }
-
         await call.EnterAsync(loggingIn).ConfigureAwait(false);
         try
         {

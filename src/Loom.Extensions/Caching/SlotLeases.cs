@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Security.Cryptography;
 using System.Text;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Extensions.Caching;
 
@@ -15,7 +16,8 @@ namespace Loom.Extensions.Caching;
 /// cluster's leases.</para>
 /// <para>So the expiry of an entry is rounded up to the end of a time <i>slot</i>. A slot is a power of two seconds
 /// wide, and at most an eighth of the lifetime, but at least 2 s. At most 500 slots therefore lie in the future. A
-/// lease's id is a hash of its slot, so all servers use the same leases, even after a restart.</para>
+/// lease's id is a hash of its slot and of a secret that is stored under the cache's prefix. So all servers use the
+/// same leases, even after a restart, and a user who may not read the cache cannot take their ids first.</para>
 /// <para>One entry of the log deletes all keys of a lease, and other writes wait meanwhile. Therefore a busy slot
 /// spreads its keys over several leases.</para>
 /// </remarks>
@@ -24,12 +26,14 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
     private const int KeysPerTurn = 1000;
     private const int LeasesPerSlot = 128;
     private const int ShortestSlotSeconds = 2;
+    private const int SecretBytes = 16;
 
     // An entry that lives longer gets no lease.
     private const long LongestSeconds = 100L * 365 * 24 * 3600;
 
     private readonly Lock gate = new();
     private readonly Dictionary<long, Slot> slots = [];
+    private volatile byte[]? secret;
 
     /// <summary>
     /// Returns the id of a lease that deletes a cache entry no earlier than its expiry, and grants the lease if needed.
@@ -53,8 +57,8 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
             Slot slot = SlotOf(slotEnd, now);
             if (slot.Lease is null or { IsFaulted: true } || slot.Keys % KeysPerTurn == 0)
             {
-                long id = IdOf(slotEnd, slot.Keys / KeysPerTurn % LeasesPerSlot);
-                slot.Lease = GrantAsync(id, TimeSpan.FromTicks(slotEnd - now));
+                long turn = slot.Keys / KeysPerTurn % LeasesPerSlot;
+                slot.Lease = GrantAsync(slotEnd, turn, TimeSpan.FromTicks(slotEnd - now));
             }
 
             slot.Keys++;
@@ -96,16 +100,35 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
         return slot;
     }
 
-    private long IdOf(long slotEnd, long turn)
+    private static long IdOf(byte[] key, long slotEnd, long turn)
     {
-        byte[] hash = SHA256.HashData(
-            Encoding.UTF8.GetBytes(FormattableString.Invariant($"{slotEnd} {turn} {prefix}"))
+        byte[] hash = HMACSHA256.HashData(
+            key,
+            Encoding.UTF8.GetBytes(FormattableString.Invariant($"{slotEnd} {turn}"))
         );
         return Math.Max(1, BinaryPrimitives.ReadInt64LittleEndian(hash) & long.MaxValue);
     }
 
-    private async Task<long> GrantAsync(long id, TimeSpan timeToLive)
+    /// <summary>Returns the cache's secret, and stores a new one if there is none yet.</summary>
+    private async Task<byte[]> ReadSecretAsync()
     {
+        // No text has the byte 0xFF, so this key is no entry's.
+        byte[] key = [.. Encoding.UTF8.GetBytes(prefix), 0xFF, .. "leases"u8];
+        byte[] drawn = RandomNumberGenerator.GetBytes(SecretBytes);
+        Transaction create = new([Missing(key)], [new PutOperation(key, drawn)], []);
+        await store.TransactAsync(create, null, CancellationToken.None).ConfigureAwait(false);
+        KeyValue? stored = await store
+            .GetAsync(key, ReadConsistency.Linearizable, CancellationToken.None)
+            .ConfigureAwait(false);
+
+        // If the cache was emptied just now, this server merely has leases of its own.
+        return stored?.Value.ToArray() ?? drawn;
+    }
+
+    private async Task<long> GrantAsync(long slotEnd, long turn, TimeSpan timeToLive)
+    {
+        secret ??= await ReadSecretAsync().ConfigureAwait(false);
+        long id = IdOf(secret, slotEnd, turn);
         try
         {
             await store.Leases.GrantAsync(timeToLive, new LeaseId(id)).ConfigureAwait(false);

@@ -256,7 +256,8 @@ internal sealed class MemberPeers
                 settings.Now,
                 context.Dates,
                 context.PeerLog,
-                settings.Tls
+                settings.Tls,
+                options.TrustedNetwork
             )
         );
     }

@@ -67,6 +67,13 @@ public sealed class RaftNodeOptions
     public TlsOptions? PeerTls { get; set; }
 
     /// <summary>
+    /// Declares that only trusted programs can reach this member's peer port, for example because of a firewall.
+    /// Without it, the member refuses to listen beyond loopback unless <see cref="PeerTls"/> checks the certificates of
+    /// its callers. Default false.
+    /// </summary>
+    public bool TrustedNetwork { get; set; }
+
+    /// <summary>
     /// Where clients reach this member. The member announces these URLs to the other members. Default empty.
     /// </summary>
     public IReadOnlyList<string> AdvertiseClientUrls { get; set; } = [];

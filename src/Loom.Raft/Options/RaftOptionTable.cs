@@ -113,6 +113,13 @@ internal static class RaftOptionTable
             MayBeZero = true,
         };
 
+    public static OptionEntry TrustedNetwork { get; } =
+        new(
+            nameof(TrustedNetwork),
+            "false",
+            "only trusted programs reach this member, so its ports may go without TLS and authorization"
+        );
+
     public static OptionEntry LeaveOnStop { get; } =
         new(nameof(LeaveOnStop), "false", "before it stops, a voter gives its vote to a standby of its datacenter");
 

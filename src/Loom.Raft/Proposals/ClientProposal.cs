@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Loom.Raft.Model;
 using Loom.Raft.Sessions;
 
@@ -36,11 +37,24 @@ internal readonly record struct ClientProposal
     public EntryKind Kind => Id.Session == 0 ? EntryKind.OpenSession : EntryKind.Command;
 
     /// <summary>
-    /// Returns the proposal that opens a session for a client. Its payload must be
-    /// <see cref="Envelope.OpenSessionPayloadBytes"/> zeros, because a client has no member id.
+    /// Returns the proposal that opens a session for a client. Its payload is <see cref="OpeningPayload"/>.
     /// </summary>
     public static ClientProposal Opening(in SessionOwner owner) =>
         new(new ProposalId(0, (long)owner.Nonce), (long)owner.Incarnation);
+
+    /// <summary>Returns the payload that opens a client's session, and charges it to an account.</summary>
+    public static byte[] OpeningPayload(ulong account)
+    {
+        byte[] payload = new byte[Envelope.ClientSessionPayloadBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(Envelope.OpenSessionPayloadBytes), account);
+        return payload;
+    }
+
+    /// <summary>Returns the account in the payload of an entry that opens a session, or 0 if it names none.</summary>
+    public static ulong AccountOf(ReadOnlySpan<byte> payload) =>
+        payload.Length == Envelope.ClientSessionPayloadBytes
+            ? BinaryPrimitives.ReadUInt64LittleEndian(payload[Envelope.OpenSessionPayloadBytes..])
+            : 0;
 
     /// <summary>
     /// Returns the id of a remote client's write with this session, sequence number and floor (the sequence below which

@@ -39,6 +39,11 @@ internal static class Envelope
     public const int OpenSessionPayloadBytes = 8;
 
     /// <summary>
+    /// The length of the payload that opens a client's session: the member id 0, and the account that is charged.
+    /// </summary>
+    public const int ClientSessionPayloadBytes = 16;
+
+    /// <summary>
     /// Returns whether the body of an entry of this kind is an envelope, which means that it starts with a header with
     /// the proposal's id and a checksum.
     /// </summary>
@@ -90,7 +95,10 @@ internal static class Envelope
         }
         else if (
             body.Length < HeaderBytes
-            || (kind == EntryKind.OpenSession && body.Length != HeaderBytes + OpenSessionPayloadBytes)
+            || (
+                kind == EntryKind.OpenSession
+                && body.Length - HeaderBytes is not (OpenSessionPayloadBytes or ClientSessionPayloadBytes)
+            )
         )
         {
             problem = $"a body of {body.Length} bytes is no envelope of kind {kind}";

@@ -286,7 +286,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             sessions.Open(
                 entry.Index,
                 entry.ClusterTime,
-                new SessionOwner(member, (ulong)header.Floor, (ulong)header.Id.Sequence)
+                new SessionOwner(member, (ulong)header.Floor, (ulong)header.Id.Sequence),
+                ClientProposal.AccountOf(Envelope.Payload(entry.Body).Span)
             );
         }
         else

@@ -10,6 +10,12 @@ internal sealed class Session(long id, SessionOwner owner)
 
     public SessionOwner Owner { get; } = owner;
 
+    /// <summary>
+    /// Stands for the user or the address that a client's session is charged to. It is 0 for the sessions of members
+    /// and observers.
+    /// </summary>
+    public ulong Account { get; init; }
+
     public OutcomeWindow Window { get; } = new();
 
     /// <summary>The cluster time of the last entry that named this session, in ns.</summary>

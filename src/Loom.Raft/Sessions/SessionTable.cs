@@ -41,11 +41,11 @@ namespace Loom.Raft.Sessions;
 /// </remarks>
 internal sealed class SessionTable
 {
-    /// <summary>The max number of open sessions. One more ends the session that has been unused longest.</summary>
+    /// <summary>The max number of open sessions. One more ends a session of the account that has the most.</summary>
     public const int MaxSessions = 4096;
 
     /// <summary>
-    /// The max number of outcomes in all sessions together. One more ends the session that has been unused longest.
+    /// The max number of outcomes in all sessions together. One more ends sessions of the account that has the most.
     /// </summary>
     public const int MaxOutcomes = 262_144;
 
@@ -110,18 +110,19 @@ internal sealed class SessionTable
 
     /// <summary>
     /// Opens a session whose id is <paramref name="index"/>, the index of the opening entry. If the table is full, the
-    /// session that has been unused longest ends first.
+    /// account with the most sessions first loses the one that has been unused longest. So a user who opens thousands
+    /// ends only its own (<see cref="Session.Account"/>).
     /// </summary>
-    public void Open(long index, long clusterTime, in SessionOwner owner)
+    public void Open(long index, long clusterTime, in SessionOwner owner, ulong account = 0)
     {
         RequireLogOrder(index);
         Advance(clusterTime);
         if (sessions.Count >= maxSessions)
         {
-            End(byLastUse.First!.Value);
+            End(SessionsOfLargestAccount(static _ => 1).First());
         }
 
-        Insert(new Session(index, owner) { LastUsed = clusterTime });
+        Insert(new Session(index, owner) { LastUsed = clusterTime, Account = account });
         owners = owners.SetItem(index, owner);
     }
 
@@ -281,15 +282,36 @@ internal sealed class SessionTable
     /// </summary>
     private void Reserve(Session session, long sequence)
     {
-        while (outcomes >= maxOutcomes && byLastUse.First != session.Place)
+        if (outcomes >= maxOutcomes)
         {
-            End(byLastUse.First!.Value);
+            MakeRoomForOutcome(session);
         }
 
         int before = session.Window.Count;
         session.Window.Set(sequence, OutcomeWindow.State.Pending, default);
         outcomes += session.Window.Count - before;
     }
+
+    /// <summary>
+    /// Ends sessions of the account with the most outcomes until one more fits, but never the session that writes.
+    /// </summary>
+    private void MakeRoomForOutcome(Session writing)
+    {
+        foreach (Session other in SessionsOfLargestAccount(one => one == writing ? 0 : one.Window.Count))
+        {
+            if (outcomes >= maxOutcomes && other != writing)
+            {
+                End(other);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns a copy of the sessions of the account that weighs most, starting with the one unused longest. Of equal
+    /// accounts it takes the one with the session unused longest, so all replicas choose alike.
+    /// </summary>
+    private IGrouping<ulong, Session> SessionsOfLargestAccount(Func<Session, int> weight) =>
+        byLastUse.GroupBy(static session => session.Account).MaxBy(account => account.Sum(weight))!;
 
     private Session? FindSession(long id)
     {

@@ -7,7 +7,8 @@ namespace Loom.Raft.Sessions;
 /// <code>
 /// u8 version = 1 | u32 sessions
 ///   per session, the one unused longest first:
-///   i64 id | u64 member | u64 incarnation | u64 nonce | i64 floor | i64 last used (cluster time) | u32 outcomes
+///   i64 id | u64 member | u64 incarnation | u64 nonce | u64 account, only if the member is 0 (a client)
+///   | i64 floor | i64 last used (cluster time) | u32 outcomes
 ///     per outcome, ascending: u32 sequence - floor | i32 code | i32 branch | i64 revision | i64 extra
 /// all integers little-endian
 /// </code>
@@ -68,6 +69,11 @@ internal static class SessionTableCodec
         writer.UInt64(session.Owner.Member.Value);
         writer.UInt64(session.Owner.Incarnation);
         writer.UInt64(session.Owner.Nonce);
+        if (session.Owner.Member.IsNone)
+        {
+            writer.UInt64(session.Account);
+        }
+
         writer.Int64(session.Window.Floor);
         writer.Int64(session.LastUsed);
         writer.Int32(session.Window.Count);
@@ -94,7 +100,9 @@ internal static class SessionTableCodec
 
     private static Session DecodeSession(ref WireReader reader)
     {
-        Session session = new(reader.Int64(), new SessionOwner(new(reader.UInt64()), reader.UInt64(), reader.UInt64()));
+        long id = reader.Int64();
+        SessionOwner owner = new(new(reader.UInt64()), reader.UInt64(), reader.UInt64());
+        Session session = new(id, owner) { Account = owner.Member.IsNone ? reader.UInt64() : 0 };
         session.Window.RaiseFloor(reader.Int64());
         session.LastUsed = reader.Int64();
         for (int left = reader.Count(OutcomeBytes); left > 0; left--)

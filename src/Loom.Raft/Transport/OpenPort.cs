@@ -4,11 +4,19 @@ using Loom.Platform.Tls;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Builds the warning for a peer port that accepts any caller. Users and roles apply only to clients, so such a caller
-/// could read and change all keys. The warning is logged once at the start.
+/// Recognizes a peer port that accepts any caller. Users and roles apply only to clients, so such a caller
+/// could read and change all keys. Such a port is refused, or gets a warning if the network is trusted.
 /// </summary>
 internal static class OpenPort
 {
+    /// <summary>Returns the error for a port that admits any caller, in a network that is not trusted.</summary>
+    public static RaftException Refusal(PeerAddress address) =>
+        RaftException.CannotOpen(
+            $"The peer port {address} was not opened, because any program that reaches it could read and change all keys. "
+                + "Use https:// peer URLs, and set PeerTls with CertificateFile, KeyFile and TrustedCaFile. "
+                + "Or, if only trusted programs can reach this port, set the option TrustedNetwork to true."
+        );
+
     /// <summary>
     /// Returns a warning that any program can pose as a member on this peer port, or null if the port checks
     /// certificates or only this machine can reach it.

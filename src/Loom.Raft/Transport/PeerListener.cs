@@ -50,6 +50,11 @@ internal sealed class PeerListener : IDisposable
         listener = address.Listen(backlog: 128);
         if (OpenPort.Warning(address, ((IPEndPoint)listener.LocalEndPoint!).Address, tls?.Options) is { } warning)
         {
+            if (!context.TrustedNetwork)
+            {
+                listener.Dispose();
+                throw OpenPort.Refusal(address);
+            }
             context.Log.LogWarning(RaftEvents.ListenWarning, "{Warning}", warning);
         }
         thread = context.NewThread("loom accept", Accept);

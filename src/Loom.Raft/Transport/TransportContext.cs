@@ -5,7 +5,8 @@ namespace Loom.Raft.Transport;
 
 /// <summary>
 /// The settings and services that all parts of the transport share. <paramref name="Tls"/> has the files for https peer
-/// URLs, and is null if this member has no certificate.
+/// URLs, and is null if this member has no certificate. <paramref name="TrustedNetwork"/> allows a port that admits any
+/// caller.
 /// </summary>
 internal sealed record TransportContext(
     ChannelSettings Settings,
@@ -14,7 +15,8 @@ internal sealed record TransportContext(
     Func<long> Now,
     MemberDates Dates,
     ILogger Log,
-    TlsFiles? Tls = null
+    TlsFiles? Tls = null,
+    bool TrustedNetwork = false
 )
 {
     /// <summary>

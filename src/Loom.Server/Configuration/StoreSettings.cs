@@ -44,6 +44,9 @@ internal static class StoreSettings
             ),
             HasFlag = sources.IsGiven,
             TestPeerDelays = Delays(sources),
+
+            // etcd's flags open an unprotected port, so the node only warns of one.
+            TrustedNetwork = true,
         };
         StoreFlags.Read(sources, options);
         CheckTimings(options.HeartbeatInterval, options.ElectionTimeout);

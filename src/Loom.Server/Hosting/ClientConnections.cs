@@ -58,7 +58,7 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         {
             log.LogWarning(
                 NodeEvents.TooManyConnections,
-                "Refused a client at {Address}, which holds {Held} of {Open} connections. There is room for {Most}: raise the limit of open files (LimitNOFILE= in a unit of systemd, ulimit -n in a shell)",
+                "Refused a client at {Address}, which holds {Held} of {Open} connections. There is room for {Most}: raise the limit of open files (LimitNOFILE= in a unit of systemd, ulimit -n in a shell), or the memory if it has less than 128 KiB for each",
                 from,
                 own,
                 Open,

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Dashboard;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
@@ -74,8 +75,6 @@ internal sealed class NodeServer : IAsyncDisposable
     )
     {
         CrossOrigin crossOrigin = new(settings);
-        RequestBudget budget = RequestBudget.For(settings.Limits);
-        CallBodies bodies = new(budget, settings.Limits);
 
         // Use the empty builder. The usual ones read appsettings.json and watch the working directory with all folders
         // below it, even after their sources are cleared. The data directory is often there, so each write to the log
@@ -107,8 +106,11 @@ internal sealed class NodeServer : IAsyncDisposable
             services.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Server.Port")
         ));
         builder.WebHost.UseSockets(sockets =>
-            sockets.CreateBoundListenSocket = endpoint => TcpKeepAlive.Listen(endpoint, settings.Limits.ResponseTimeout)
-        );
+        {
+            sockets.CreateBoundListenSocket = endpoint =>
+                TcpKeepAlive.Listen(endpoint, settings.Limits.ResponseTimeout);
+            sockets.MaxReadBufferSize = ConnectionBudget.ReadBufferBytes;
+        });
 
         // The transport must get the host's own options, because only those have Kestrel's memory pool. Kestrel uses
         // the listener factory that was added last.
@@ -124,8 +126,15 @@ internal sealed class NodeServer : IAsyncDisposable
             .Configure<ClientConnections>((kestrel, connections) => Configure(kestrel, settings, tls, connections));
 
         WebApplication application = builder.Build();
+        RequestBudget budget = application.Services.GetRequiredService<RequestBudget>();
+        CallBodies bodies = application.Services.GetRequiredService<CallBodies>();
         SharedServices shared = new(application.Services);
         application.Use(next => context => shared.RunAsync(context, next));
+        application.Use(next =>
+        {
+            CallGate gate = application.Services.GetRequiredService<CallGate>();
+            return context => gate.RunAsync(context, next);
+        });
         if (settings.ListenMetricsUrls.Count > 0)
         {
             application.Use(next => context => MetricsPort.RunAsync(context, next));
@@ -285,9 +294,13 @@ internal sealed class NodeServer : IAsyncDisposable
             SlowestClient,
             TimeSpan.FromSeconds(Math.Max(LeastTimeout, settings.Limits.ResponseTimeout.TotalSeconds))
         );
-        limits.Http2.MaxStreamsPerConnection = settings.MaxConcurrentStreams;
+
+        // The gate admits fewer calls than this. But Kestrel keeps a refused stream for some seconds, and only this
+        // limit bounds those.
+        limits.Http2.MaxStreamsPerConnection = (int)
+            Math.Min(settings.MaxConcurrentStreams, settings.Limits.CallMemoryBytes / CallGate.CallBytes);
         limits.Http2.InitialConnectionWindowSize = 4 * 1024 * 1024;
-        limits.Http2.InitialStreamWindowSize = 1024 * 1024;
+        limits.Http2.InitialStreamWindowSize = CallGate.WindowBytes;
         if (settings.KeepAliveInterval > TimeSpan.Zero)
         {
             limits.Http2.KeepAlivePingDelay =

@@ -28,6 +28,11 @@ internal sealed class PasswordHashes(int cost)
     /// <summary>Hashes a new password that root sets. It does not queue behind the waiting logins.</summary>
     public async ValueTask<byte[]> HashAsync(string password, CancellationToken cancellationToken)
     {
+        if (password.Length == 0)
+        {
+            throw NodeErrors.EmptyPassword();
+        }
+
         if (Encoding.UTF8.GetByteCount(password) > MaxPasswordBytes)
         {
             throw NodeErrors.LongPassword(MaxPasswordBytes);
@@ -54,8 +59,9 @@ internal sealed class PasswordHashes(int cost)
         RunAsync(
             () =>
             {
-                // A longer password cannot be right, because none that long was ever hashed.
-                bool isKnown = !hash.IsEmpty && Encoding.UTF8.GetByteCount(password) <= MaxPasswordBytes;
+                // A longer password cannot be right, because none that long was ever hashed. An empty one is never
+                // right, even if it was imported from etcd.
+                bool isKnown = !hash.IsEmpty && Encoding.UTF8.GetByteCount(password) is > 0 and <= MaxPasswordBytes;
                 try
                 {
                     return BCrypt.Net.BCrypt.Verify(

@@ -26,17 +26,16 @@ internal static class OwnSettings
     /// <summary>Returns the URLs of the peer port that other machines can reach without a certificate.</summary>
     public static IReadOnlyList<string> OpenPeerUrls(LoomOptions options, LoomStatus status)
     {
-        if (options.PeerTls is { } tls && TlsCheck.AsksForCertificate(tls))
-        {
-            return [];
-        }
+        bool checksCertificates = options.PeerTls is { } tls && TlsCheck.AsksForCertificate(tls);
 
         // A single member opens no peer port unless its options name one.
         IReadOnlyList<string> listening =
             options.ListenPeerUrls.Count > 0 || status.Configuration.Members.Count <= 1
                 ? options.ListenPeerUrls
                 : status.Configuration.Find(status.Raft.MemberId)?.PeerUrls ?? [];
-        return [.. listening.Where(url => Uri.TryCreate(url, UriKind.Absolute, out Uri? uri) && !IsLocal(uri))];
+        return [.. listening.Where(url => Uri.TryCreate(url, UriKind.Absolute, out Uri? uri) && IsOpen(uri))];
+
+        bool IsOpen(Uri url) => !IsLocal(url) && !(checksCertificates && url.Scheme == Uri.UriSchemeHttps);
     }
 
     private static bool IsLocal(Uri url) =>

@@ -102,6 +102,15 @@ public sealed class LoomOptions
     public TlsOptions? PeerTls { get; set; }
 
     /// <summary>
+    /// Declares that only trusted programs can reach this member's ports and read their traffic, for example because of
+    /// a firewall. Without it, a port beyond loopback must be protected: the peer port by the certificates of
+    /// <see cref="PeerTls"/>, and the client endpoint by TLS and a check of its callers. Default false.
+    /// </summary>
+    /// <remarks>Any program that reaches an unprotected peer port can read and change all keys, whatever users and
+    /// roles say.</remarks>
+    public bool TrustedNetwork { get; set; }
+
+    /// <summary>
     /// The URLs at which clients reach this member. They are published in the list of members, from which clients and
     /// tools learn them. Default empty.
     /// </summary>
@@ -439,6 +448,7 @@ public sealed class LoomOptions
             AutopilotFailoverDelay = AutopilotFailoverDelay,
             AutopilotRemovalDelay = AutopilotRemovalDelay,
             LeaveOnStop = LeaveOnStop,
+            TrustedNetwork = TrustedNetwork,
             PreferredDatacenters = PreferredDatacenters,
             FirstSettings = SharedSetting.FirstValues(this),
             ChosenSettings = [.. SharedSetting.Chosen(this).Select(one => one.Name)],

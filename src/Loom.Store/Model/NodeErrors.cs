@@ -161,6 +161,12 @@ internal static class NodeErrors
             $"Too many logins at once: {limit} are already waiting on this member. Nothing was applied. Try again after a moment. Clients should keep their token instead of logging in for every call."
         );
 
+    public static LoomException EmptyPassword() =>
+        new(
+            LoomErrorCode.InvalidRequest,
+            "The password is empty. Nothing was applied. Choose a password, or add a user without one, who then needs a client certificate."
+        );
+
     public static LoomException LongPassword(int limit) =>
         new(
             LoomErrorCode.InvalidRequest,

@@ -60,6 +60,7 @@ internal static class StoreOptionTable
         Row(ClusterToken, o => o.ClusterToken, (o, v) => o.ClusterToken = v, "initial-cluster-token", Secret),
         Row(ListenPeerUrls, o => o.ListenPeerUrls, (o, v) => o.ListenPeerUrls = v, "listen-peer-urls", OwnParser),
         Row(PeerTls, o => o.PeerTls, (o, v) => o.PeerTls = v),
+        Row(TrustedNetwork, o => o.TrustedNetwork, (o, v) => o.TrustedNetwork = v),
         Row(
             AdvertiseClientUrls,
             o => o.AdvertiseClientUrls,

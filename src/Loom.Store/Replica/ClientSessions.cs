@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
 using Loom.Raft;
 using Loom.Raft.Proposals;
 using Loom.Store.Model;
@@ -7,8 +10,8 @@ namespace Loom.Store.Replica;
 
 /// <summary>Opens sessions for clients, in which they number their own writes (rule P6).</summary>
 /// <remarks>
-/// Only a few openings run at a time. When the session table is full, each opening evicts the oldest session (rule P2).
-/// With thousands under way, a member's new session would be evicted before its first write, again and again.
+/// Only a few openings run at a time. When the session table is full, each opening evicts an older session (rule P2).
+/// With thousands under way, a client's new session would be evicted before its first write, again and again.
 /// </remarks>
 [SuppressMessage(
     "Design",
@@ -24,15 +27,38 @@ internal sealed class ClientSessions(IRaftNode node, TimeSpan timeout)
 
     private readonly SemaphoreSlim places = new(MaxUnderWay);
 
+    // An opening first waits in the line of its account, so thousands of one user do not stand before another user's.
+    // Accounts share a fixed number of lines, by their hash.
+    private readonly SemaphoreSlim[] lines = [.. Enumerable.Range(0, 64).Select(_ => new SemaphoreSlim(MaxUnderWay))];
+
     /// <summary>
     /// Opens a session in which a remote client numbers its writes, so that a retry is applied only once. Only a holder
-    /// of <paramref name="secret"/> can use it. Returns its id.
+    /// of <paramref name="secret"/> can use it, and it is charged to <paramref name="account"/>. Returns its id.
     /// </summary>
     /// <exception cref="LoomException">As for a write. A session that is never used does no harm, so a repeat is
     /// safe.</exception>
-    public async ValueTask<long> OpenAsync(ReadOnlyMemory<byte> secret)
+    public async ValueTask<long> OpenAsync(ReadOnlyMemory<byte> secret, string account)
     {
         ClientProposal opening = ClientProposal.Opening(ClientWrite.OwnerOf(secret.Span));
+        ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(account)));
+        SemaphoreSlim line = lines[hash % (ulong)lines.Length];
+        if (!await line.WaitAsync(timeout).ConfigureAwait(false))
+        {
+            throw NodeErrors.TooManyOpenings();
+        }
+
+        try
+        {
+            return await ProposeAsync(opening, ClientProposal.OpeningPayload(hash)).ConfigureAwait(false);
+        }
+        finally
+        {
+            line.Release();
+        }
+    }
+
+    private async ValueTask<long> ProposeAsync(ClientProposal opening, byte[] payload)
+    {
         if (!await places.WaitAsync(timeout).ConfigureAwait(false))
         {
             throw NodeErrors.TooManyOpenings();
@@ -41,8 +67,7 @@ internal sealed class ClientSessions(IRaftNode node, TimeSpan timeout)
         try
         {
             // The opening may use the reserve, because a client must be able to delete while the queues are full.
-            byte[] noMember = new byte[Envelope.OpenSessionPayloadBytes];
-            return (await node.ProposeAsync(new(noMember), isReserved: true, opening).ConfigureAwait(false)).Index;
+            return (await node.ProposeAsync(new(payload), isReserved: true, opening).ConfigureAwait(false)).Index;
         }
         catch (RaftException exception)
         {

@@ -34,7 +34,7 @@ public sealed class CallersTests
         RefusedLogins refused = new(lines);
         for (int i = 0; i < 1000; i++)
         {
-            refused.Add("root", "ipv4:10.0.0.1:99");
+            refused.Add("root", "ipv4:10.0.0.1:99", default);
         }
 
         Assert.That(

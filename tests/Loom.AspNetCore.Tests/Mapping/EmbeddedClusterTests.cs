@@ -173,6 +173,7 @@ internal sealed class EmbeddedClusterTests
                 .. layout.SettingsOf(name),
                 // A busy machine must not cause an election under a write.
                 "Loom:ElectionTimeout=5s",
+                "Loom:TrustedNetwork=true",
                 // The last one listens on every address, which is none to advertise.
                 $"Kestrel:Endpoints:Loom:Url=http://{(name == "south" ? "0.0.0.0" : "127.0.0.1")}:{{port}}",
             ]);

@@ -17,6 +17,7 @@ internal sealed class MapLoomTests
 {
     private const string OpenWarning = "Any program that reaches";
     private const string EveryAddress = "Kestrel:Endpoints:Loom:Url=http://0.0.0.0:{port}";
+    private const string Trusted = "Loom:TrustedNetwork=true";
 
     private static readonly Wire.WatchRequest WatchKey = new()
     {
@@ -71,13 +72,13 @@ internal sealed class MapLoomTests
     [Test]
     public async Task Conventions_hold_for_grpc_and_json()
     {
-        await using WebMember member = new(EveryAddress);
+        await using WebMember member = new(EveryAddress, Trusted);
         member.AddLoom().AddClientEndpoint();
         member
             .Builder.Services.AddAuthorization()
             .AddAuthentication(BearerTokenDefaults.AuthenticationScheme)
             .AddBearerToken();
-        member.App.MapLoom().RequireAuthorization();
+        member.App.MapLoom().RequireAuthorization(policy => policy.RequireRole("operator"));
         await member.App.StartAsync();
 
         Wire.KV.KVClient kv = new(member.Channel(member.Client));
@@ -108,7 +109,7 @@ internal sealed class MapLoomTests
     [Test]
     public async Task The_users_of_the_store_protect_the_api_and_end_the_warning()
     {
-        await using WebMember member = new(EveryAddress, "Loom:PasswordCost=4");
+        await using WebMember member = new(EveryAddress, Trusted, "Loom:PasswordCost=4");
         LoomOptions before = new() { DataDirectory = Path.Combine(member.Folder, "data"), PasswordCost = 4 };
         await using (LoomStore store = await LoomStore.OpenAsync(before))
         {

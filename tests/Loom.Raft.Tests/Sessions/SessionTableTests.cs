@@ -23,6 +23,23 @@ public sealed class SessionTableTests
         );
     }
 
+    [TestCase(4, 1000)]
+    [TestCase(1000, 4)]
+    public void A_full_table_ends_the_sessions_of_the_largest_account_also_after_a_restart(int sessions, int outcomes)
+    {
+        SessionTable table = new(sessions, outcomes);
+        for (long id = 10; id < 100; id += 2)
+        {
+            table.Open(id, 0, new SessionOwner(MemberId.None, 1, (ulong)id), account: id == 10 ? 1UL : 2UL);
+            _ = table.Decide(id + 1, 0, new(id, 1), 1);
+            table.Record(new(id, 1), new Outcome(0, 0, id, 0));
+            table.Deserialize(table.Serialize());
+        }
+
+        Assert.That(table.Count, Is.EqualTo(4));
+        Assert.That(table.Decide(100, 0, new(10, 1), 1).Verdict, Is.EqualTo(SessionVerdict.Repeat));
+    }
+
     [Test]
     public void A_later_sequence_does_not_settle_an_earlier_one()
     {

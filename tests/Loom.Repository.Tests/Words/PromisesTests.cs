@@ -11,6 +11,7 @@ public sealed partial class PromisesTests
 
     [TestCase("README.md", "Why you can trust it")]
     [TestCase("docs/contribute/architecture.md", "What Loom promises")]
+    [TestCase("SECURITY.md", "What Loom promises")]
     public void Each_sentence_has_a_row_with_a_test(string file, string heading)
     {
         string section = Read(file).Split($"\n## {heading}\n")[1].Split("\n## ")[0];

@@ -76,6 +76,45 @@ public sealed class ChartObjectsTests
         );
 
     [Test]
+    public void Members_check_certificates_unless_the_network_is_trusted()
+    {
+        static string Members(params string[] values) =>
+            Chart.Render(values).OfKind("StatefulSet").First().ToJsonString();
+        Assert.That(Members(), Does.Contain("--listen-peer-urls=https:").And.Contain("--peer-client-cert-auth=true"));
+        Assert.That(
+            Members("trustedNetwork=true"),
+            Does.Contain("--listen-peer-urls=http:").And.Not.Contain("peer-tls")
+        );
+    }
+
+    [Test]
+    public async Task An_upgrade_keeps_the_certificates_that_the_chart_has_made()
+    {
+        using ProcessCluster store = await Clusters.OneAsync([]);
+        using KubeApiServer server = await KubeApiServer.StartAsync([store.Members[0].ClientUrl]);
+        server.Kubectl(["create", "namespace", "loom"]);
+        async Task<string?> UpgradeAsync()
+        {
+            Chart.Helm([
+                "upgrade",
+                "--install",
+                "loom",
+                Chart.Folder,
+                "-n",
+                "loom",
+                "--kubeconfig",
+                server.Setup.Kubeconfig,
+                .. Chart.Set(),
+            ]);
+            return (string?)
+                (await server.GetAsync("/api/v1/namespaces/loom/secrets/loom-peer-tls")).Json["data"]!["ca.crt"];
+        }
+
+        string? first = await UpgradeAsync();
+        Assert.That(await UpgradeAsync(), Is.EqualTo(first).And.Not.Empty);
+    }
+
+    [Test]
     public void Scaling_and_the_end_of_a_restore_restart_no_pod()
     {
         static string[] Templates(string value) =>
@@ -190,7 +229,8 @@ public sealed class ChartObjectsTests
         }
 
         Assert.That(Upgrade("restoreFrom=s3://backups/prod/one"), Does.Contain("a restore replaces no data"));
-        Assert.That(Upgrade("tls.peerSecret="), Does.Contain("cannot be switched on or off"));
+        Assert.That(Upgrade("tls.peerSecret=", "trustedNetwork=true"), Does.Contain("cannot be switched on or off"));
+        Assert.That(Upgrade("tls.peerSecret="), Does.Contain("would have another CA"));
         Assert.That(Upgrade("tls.peerSecret=other"), Does.Contain("its ca.crt differs"));
         Assert.That(Upgrade("clusterDomain=other"), Does.Contain("would not find each other"));
         Assert.That(Upgrade("zones={A,b,c}"), Does.Contain("cannot change its datacenter"));

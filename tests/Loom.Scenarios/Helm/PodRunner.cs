@@ -55,6 +55,21 @@ internal sealed class PodRunner : IDisposable
     public async Task ApplyAsync(JsonNode[] rendered)
     {
         objects = rendered;
+
+        // As under helm upgrade, a Secret of the chart keeps its first content.
+        foreach (JsonNode secret in objects.OfKind("Secret"))
+        {
+            Secrets.TryAdd(
+                secret.Name(),
+                secret["data"]!
+                    .AsObject()
+                    .ToDictionary(
+                        file => file.Key,
+                        file => System.Text.Encoding.ASCII.GetString(Convert.FromBase64String((string)file.Value!))
+                    )
+            );
+        }
+
         Dictionary<string, JsonNode> wanted = (
             from set in objects.OfKind("StatefulSet")
             from ordinal in Enumerable.Range(

@@ -18,6 +18,7 @@ internal sealed class DoctorOverTlsTests
         tls.Write("old", tls.Issuer.Issue("old", ["127.0.0.1"], CertificateUse.Server, TimeSpan.FromMinutes(15)));
         await using WebMember member = new(
             "Kestrel:Endpoints:Loom:Url=https://0.0.0.0:{port}",
+            "Loom:TrustedNetwork=true",
             $"Kestrel:Endpoints:Loom:Certificate:Path={tls["old.crt"]}",
             $"Kestrel:Endpoints:Loom:Certificate:KeyPath={tls["old.key"]}"
         );

@@ -235,6 +235,11 @@ internal sealed class RulesTests
             ""
         ),
         ("peer port public", p => p["b"].Root!.OpenPeerUrls = ["http://0.0.0.0:2380"], "Warning peer-port-open b"),
+        (
+            "peer port public beside users",
+            p => (p["b"].Root!.OpenPeerUrls, p["b"].Root!.UsersEnabled) = (["http://0.0.0.0:2380"], true),
+            "Warning users-bypassed b"
+        ),
         ("other version", p => p["b"].Version = "1.1.0", "Warning versions-differ"),
         ("too old to be examined", MakeOld, "Warning not-examined c; Warning versions-differ"),
         (

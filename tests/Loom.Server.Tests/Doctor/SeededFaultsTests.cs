@@ -229,7 +229,7 @@ internal sealed class SeededFaultsTests
         node.RunBeside("etcdctl", "--command-timeout=60s", "user", "add", "root:secret");
         node.RunBeside("etcdctl", "--command-timeout=60s", "auth", "enable");
         DoctorRun after = await Wait.UntilAsync(() => AskAsync("--user", "root:secret"), run => run.Examined == 1);
-        Assert.That(after.Findings, Does.Not.Contain("client-port-open default"));
+        Assert.That(after.Findings, Does.Not.Contain("client-port-open default").And.Contain("users-bypassed default"));
     }
 
     /// <summary>Puts small values until the data has this size, or a put is refused for the quota.</summary>

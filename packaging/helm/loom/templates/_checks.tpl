@@ -34,7 +34,7 @@
 
 {{/* What the next upgrade compares its values with. */}}
 {{- define "loom.facts" -}}
-loom/peer-secret: {{ quote .Values.tls.peerSecret }}
+loom/peer-secret: {{ include "loom.peerSecret" . | quote }}
 loom/cluster-domain: {{ quote .Values.clusterDomain }}
 loom/restore-from: {{ quote .Values.restoreFrom }}
 {{- end }}
@@ -72,9 +72,12 @@ loom/restore-from: {{ quote .Values.restoreFrom }}
 {{- define "loom.checkPeerSecret" }}
 {{- $old := last . }}
 {{- $ := first . }}
-{{- $new := $.Values.tls.peerSecret }}
+{{- $new := include "loom.peerSecret" $ }}
 {{- if ne (empty $old) (empty $new) }}
-{{- fail "TLS between members cannot be switched on or off: restarted pods could not talk to the others. Nothing was changed. Keep tls.peerSecret as it was, or restore a backup into a new release." }}
+{{- fail "TLS between members cannot be switched on or off: restarted pods could not talk to the others. Nothing was changed. Keep tls.peerSecret and trustedNetwork as they were, or restore a backup into a new release." }}
+{{- end }}
+{{- if and $new (not $.Values.tls.peerSecret) (not (lookup "v1" "Secret" $.Release.Namespace $new)) }}
+{{- fail (printf "The Secret %s is missing, and a new one would have another CA than the running pods. Nothing was changed. Keep tls.peerSecret as it was, or create the Secret again from: helm get manifest %s" $new $.Release.Name) }}
 {{- end }}
 {{- if ne $old $new }}
 {{- $trusted := list }}

@@ -38,7 +38,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ include "loom.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{- define "loom.peerScheme" }}http{{ if .Values.tls.peerSecret }}s{{ end }}{{ end }}
+{{/* The Secret for TLS between members: the given one, or the chart's own. It is empty if they use no TLS. */}}
+{{- define "loom.peerSecret" -}}
+{{ .Values.tls.peerSecret | default (ternary "" (printf "%s-peer-tls" (include "loom.name" .)) .Values.trustedNetwork) }}
+{{- end }}
+
+{{- define "loom.peerScheme" }}http{{ if include "loom.peerSecret" . }}s{{ end }}{{ end }}
 
 {{- define "loom.clientScheme" }}http{{ if .Values.tls.serverSecret }}s{{ end }}{{ end }}
 

@@ -3,7 +3,7 @@
 {{- include "loom.checkValues" . }}
 {{- include "loom.checkUpgrade" . }}
 {{- $sizes := include "loom.sizes" . }}
-{{- $secrets := dict "peer" $tls.peerSecret "server" $tls.serverSecret "client" $tls.clientSecret "backup" .Values.backups.keySecret }}
+{{- $secrets := dict "peer" (include "loom.peerSecret" .) "server" $tls.serverSecret "client" $tls.clientSecret "backup" .Values.backups.keySecret }}
 # One file for each pod. The list of members is here and not in the pods' template, so scaling restarts no pod.
 # The same holds for restoreFrom.
 apiVersion: v1
@@ -88,7 +88,7 @@ spec:
             - --listen-client-urls={{ include "loom.clientScheme" $ }}://{{ $.Values.listenAddress }}:2379
             - --advertise-client-urls={{ include "loom.clientScheme" $ }}://$(POD_NAME).{{ include "loom.domain" $ }}:2379
             - --listen-metrics-urls=http://{{ $.Values.listenAddress }}:2381
-            {{- if $tls.peerSecret }}
+            {{- if $secrets.peer }}
             - --peer-cert-file=/run/loom/peer/tls.crt
             - --peer-key-file=/run/loom/peer/tls.key
             - --peer-trusted-ca-file=/run/loom/peer/ca.crt

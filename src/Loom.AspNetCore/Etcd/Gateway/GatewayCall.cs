@@ -5,6 +5,7 @@ using System.IO.Pipelines;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 
 namespace Loom.AspNetCore.Etcd.Gateway;
 
@@ -127,6 +128,7 @@ internal sealed class GatewayCall : IAsyncDisposable
 
     private async Task RunAsync(HttpContext inner, RequestDelegate run)
     {
+        CallTicket.CurrentAccount = CallTicket.Of(inner)?.Account;
         try
         {
             await run(inner);

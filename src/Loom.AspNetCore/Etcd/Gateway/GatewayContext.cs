@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Loom.AspNetCore.Etcd.Admission;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 
@@ -51,8 +52,22 @@ internal static class GatewayContext
         features.Set(Copies);
         features.Set(outer.Features.Get<IHttpConnectionFeature>());
         features.Set(outer.Features.Get<ITlsConnectionFeature>());
+        if (CallTicket.Of(outer) is { } ticket)
+        {
+            // The gate may have identified the caller by a certificate, which gives no rights in the gateway.
+            ticket.Caller = null;
+            features.Set(ticket);
+        }
+
         return new DefaultHttpContext(features) { RequestServices = outer.RequestServices };
     }
+
+    /// <summary>Returns the token that a request sends with the prefix <c>Grpc-Metadata-</c>, or null.</summary>
+    public static string? MetadataTokenOf(IHeaderDictionary headers) =>
+        headers.TryGetValue(MetadataPrefix + "token", out StringValues found)
+        || headers.TryGetValue(MetadataPrefix + "authorization", out found)
+            ? Callers.TokenOf(new HeaderDictionary { ["token"] = found })
+            : null;
 
     private static HeaderDictionary Headers(HttpRequest request)
     {

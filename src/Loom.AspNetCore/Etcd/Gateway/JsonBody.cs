@@ -146,6 +146,12 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
             : scanner.Values > budget.MaxParts
                 ? $"grpc: received message larger than max ({scanner.Values} vs. {budget.MaxParts} JSON values)"
             : null;
+        if (trouble is null && budget.LoginFault(bytes, scanner.Values) is { } fault)
+        {
+            (Grpc.Core.StatusCode code, string text) = EtcdError.Words(fault);
+            throw new JsonBodyException(code, text);
+        }
+
         if (trouble is not null || !budget.TryGrow(ref held, bytes, scanner.Values))
         {
             RefuseIfMalformed();

@@ -17,11 +17,15 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
 {
     private FrozenDictionary<string, Endpoint> endpoints = FrozenDictionary<string, Endpoint>.Empty;
 
+    /// <summary>The patterns of the gateway's routes. etcd also serves the older /v3beta, but no longer /v3alpha.</summary>
+    public static IReadOnlyList<string> Routes { get; } = ["/v3/{**path}", "/v3beta/{**path}"];
+
     public void Map(IEndpointRouteBuilder routes)
     {
-        // etcd also serves the older name /v3beta, but no longer /v3alpha.
-        routes.Map("/v3/{**path}", HandleAsync);
-        routes.Map("/v3beta/{**path}", HandleAsync);
+        foreach (string route in Routes)
+        {
+            routes.Map(route, HandleAsync);
+        }
     }
 
     /// <summary>

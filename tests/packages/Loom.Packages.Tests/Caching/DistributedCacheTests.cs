@@ -13,6 +13,9 @@ namespace Loom.Packages.Tests.Caching;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class DistributedCacheTests
 {
+    // The secret of the leases is the last key under the prefix.
+    private const int SecretKeys = 1;
+
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly TimeSpan Tick = TimeSpan.FromTicks(1);
 
@@ -189,11 +192,12 @@ internal sealed class DistributedCacheTests
                 })
         );
 
-        Assert.That(Store.Status.Revision.Number, Is.EqualTo(1 + 2500));
+        Assert.That(Store.Status.Revision.Number, Is.EqualTo(1 + SecretKeys + 2500));
         Assert.That(
             Store
                 .Range(new RangeQuery(KeyRange.All))
-                .KeyValues.CountBy(pair => pair.Lease)
+                .KeyValues.SkipLast(SecretKeys)
+                .CountBy(pair => pair.Lease)
                 .Select(lease => lease.Value),
             Is.EquivalentTo(new[] { 1000, 1000, 500 })
         );
@@ -219,9 +223,25 @@ internal sealed class DistributedCacheTests
         await Cache.SetStringAsync("kept", "1");
         await Cache.SetStringAsync("a", "1", For(TimeSpan.FromSeconds(1)));
 
-        await Wait.UntilAsync(() => Store.Status.KeyCount == 1);
+        await Wait.UntilAsync(() => Store.Status.KeyCount == 1 + SecretKeys);
         Assert.That((await Store.Leases.ListAsync()).Ids, Is.Empty);
         Assert.That(Cache.GetString("kept"), Is.EqualTo("1"));
+    }
+
+    /// <summary>Method: learn the id from a cache with the same prefix and clock in another store, and take it.</summary>
+    [Test]
+    public async Task Another_user_cannot_take_the_id_of_a_lease_first()
+    {
+        await Cache.SetStringAsync("a", "1", For(Hour));
+        LeaseId foreseen = Store.Get("cache/a"u8.ToArray())!.Lease;
+        await StopAsync();
+        await StartAsync();
+        await Store.Leases.GrantAsync(Hour, foreseen);
+
+        await Cache.SetStringAsync("a", "1", For(Hour));
+        await Store.Leases.RevokeAsync(foreseen);
+
+        Assert.That(Cache.GetString("a"), Is.EqualTo("1"));
     }
 
     [Test]
