@@ -225,7 +225,8 @@ internal sealed class LoomAuthTests
         await RefusedAsync(() => store.Auth.AddUserAsync("bob", ""), LoomErrorCode.InvalidRequest);
         await RefusedAsync(() => store.Auth.ChangePasswordAsync("ann", ""), LoomErrorCode.InvalidRequest);
 
-        byte[] imported = System.Text.Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword("", 4));
+        // The hash of the empty password, as an import from etcd may bring it.
+        byte[] imported = "$2a$04$DCq7YPn5Rq63x1Lad4cll.gPqnXZmDhhq3zJUTSJckzck53/zZY4W"u8.ToArray();
         Assert.That(await new Loom.Store.Access.PasswordHashes(4).VerifyAsync("", imported, "", default), Is.False);
     }
 

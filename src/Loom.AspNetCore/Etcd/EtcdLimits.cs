@@ -60,8 +60,8 @@ internal sealed record EtcdLimits
     public long ResponseMemoryBytes { get; init; } = ResponseMemory.Default;
 
     /// <summary>
-    /// The memory for all open calls, with their requests and watches. By default it is a quarter of the memory that the
-    /// process may use, but always enough for several of the largest requests.
+    /// The memory for all open calls, with their requests and watches. By default it is a quarter of the memory that
+    /// the process may use, but always enough for several of the largest requests.
     /// </summary>
     public long CallMemoryBytes
     {

@@ -4,9 +4,9 @@ using Loom.AspNetCore.Etcd.Admission;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Logs logins with a wrong name or password. It writes at most one line for an address every ten seconds, with the number of such
-/// logins since the last line, so that a client that guesses passwords cannot fill a disk. The name that the client has
-/// sent is sanitized first.
+/// Logs logins with a wrong name or password. It writes at most one line for an address every ten seconds, with the
+/// number of such logins since the last line, so that a client that guesses passwords cannot fill a disk. The name that
+/// the client has sent is sanitized first.
 /// </summary>
 internal sealed class RefusedLogins(ILogger<RefusedLogins> log)
 {

@@ -5,8 +5,8 @@ namespace Loom.AspNetCore.Etcd;
 /// <summary>
 /// A pool of memory that responses share while they are read and sent, with a queue of those that wait for it.
 /// </summary>
-/// <remarks>No account or connection holds more than its share, and a response that is larger than a share counts as one share.
-/// Responses are served first come, first served, but one that waits only for its own share holds up no
+/// <remarks>No account or connection holds more than its share, and a response that is larger than a share counts as
+/// one share. Responses are served first come, first served, but one that waits only for its own share holds up no
 /// other.</remarks>
 /// <param name="bytes">The memory for all responses together.</param>
 /// <param name="share">The limit for the responses of one connection. It is less than <paramref name="bytes"/>.</param>

@@ -136,7 +136,9 @@ internal sealed class HostedApi : IAsyncDisposable
         return own.BuildServiceProvider();
     }
 
-    /// <summary>Passes a request through the gate. Probes and metrics show no keys, so they need no protection.</summary>
+    /// <summary>
+    /// Passes a request through the gate. Probes and metrics show no keys, so they need no protection.
+    /// </summary>
     private Task AdmitAsync(HttpContext context, bool isApi, RequestDelegate serve)
     {
         // This is checked for each call, because users are replicated state, and can be disabled at any time.

@@ -19,7 +19,9 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
     /// <summary>The memory that each open call is charged for the server's objects and first buffers.</summary>
     public const int CallBytes = 16 << 10;
 
-    /// <summary>How much of a request the server buffers while nothing reads it: the window of an HTTP/2 stream.</summary>
+    /// <summary>
+    /// How much of a request the server buffers while nothing reads it: the window of an HTTP/2 stream.
+    /// </summary>
     public const int WindowBytes = 1 << 20;
 
     // Strangers get this part of the memory for calls, in addition to it.
@@ -82,7 +84,9 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
         return letters * sizeof(char);
     }
 
-    /// <summary>Returns a ticket of a user, or of the address if the name is empty because users are not enabled.</summary>
+    /// <summary>
+    /// Returns a ticket of a user, or of the address if the name is empty because users are not enabled.
+    /// </summary>
     private CallTicket TicketOf(string user, HttpContext context) =>
         new(
             known,
@@ -93,7 +97,9 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
     private CallTicket StrangerTicket(HttpContext context, LoomErrorCode fault) =>
         new(strangers, Account.OfAddress(context.Connection.RemoteIpAddress), context) { LoginFault = fault };
 
-    /// <summary>Catches up before it takes a caller for a stranger, because another member may just have issued the token.</summary>
+    /// <summary>
+    /// Catches up before it takes a caller for a stranger, because another member may just have issued the token.
+    /// </summary>
     private async Task ServeUnknownTokenAsync(HttpContext context, ILoomReplica caller, RequestDelegate next)
     {
         CallTicket waiting = StrangerTicket(context, LoomErrorCode.InvalidToken);

@@ -6,7 +6,8 @@ namespace Loom.AspNetCore.Etcd.Admission;
 /// <remarks>
 /// <para>An account may hold three times as much as is still free. Alone it gets three quarters of the pool, and two
 /// accounts get three sevenths each. A fixed share would be too small for the one user of a Kubernetes cluster, or too
-/// large for a flood. For a large request it may hold only as much as is free, which leaves room for its small ones.</para>
+/// large for a flood. For a large request it may hold only as much as is free, which leaves room for its small
+/// ones.</para>
 /// <para>The pool of callers without a login ends the oldest call of the largest account instead of refusing a new one.
 /// Behind a load balancer all have one address, and a flood must not keep logins and probes out.</para>
 /// </remarks>
@@ -25,8 +26,6 @@ internal sealed class CallPool(long bytes, bool evicts)
     private readonly Lock gate = new();
     private readonly Dictionary<Account, Balance> balances = [];
     private long total;
-
-    public long Taken => Volatile.Read(ref total);
 
     /// <summary>Charges more memory to a call. Returns false if there is no room, or the call has ended.</summary>
     public bool TryTake(CallTicket ticket, long more)

@@ -6,8 +6,8 @@ namespace Loom.AspNetCore.Etcd.Admission;
 /// Slows the guessing of passwords. An address has four places for the logins of one user name, and a wrong password
 /// keeps its place for two more seconds. So it can try two wrong passwords a second, however many it sends at once.
 /// </summary>
-/// <remarks>A limit for the name alone would let any caller lock a user out. A limit for the address alone would let one
-/// program with an old password stop all others behind the same load balancer.</remarks>
+/// <remarks>A limit for the name alone would let any caller lock a user out. A limit for the address alone would let
+/// one program with an old password stop all others behind the same load balancer.</remarks>
 internal sealed class LoginPace(TimeProvider time) : IDisposable
 {
     public const int Places = 4;
@@ -30,7 +30,8 @@ internal sealed class LoginPace(TimeProvider time) : IDisposable
     );
 
     /// <summary>Waits for a place. Dispose of it after the login, or pass it to <see cref="Penalize"/>.</summary>
-    /// <exception cref="LoomException">Overloaded, if too many logins wait, or this one has waited too long.</exception>
+    /// <exception cref="LoomException">Overloaded, if too many logins wait, or this one has waited too
+    /// long.</exception>
     public async Task<RateLimitLease> EnterAsync(LoginRequest login, CancellationToken cancellationToken)
     {
         using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -17,7 +17,9 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
 {
     private FrozenDictionary<string, Endpoint> endpoints = FrozenDictionary<string, Endpoint>.Empty;
 
-    /// <summary>The patterns of the gateway's routes. etcd also serves the older /v3beta, but no longer /v3alpha.</summary>
+    /// <summary>
+    /// The patterns of the gateway's routes. etcd also serves the older /v3beta, but no longer /v3alpha.
+    /// </summary>
     public static IReadOnlyList<string> Routes { get; } = ["/v3/{**path}", "/v3beta/{**path}"];
 
     public void Map(IEndpointRouteBuilder routes)
