@@ -12,6 +12,7 @@ internal sealed class SharesTests
     private const int Large = 1 << 20;
 
     [Test]
+    [Category(Tier.Slow)]
     public void Large_requests_and_responses_on_many_connections_leave_room_for_another_user()
     {
         MemoryBudget requests = new(16 * Large, 8 * Large);
