@@ -1,4 +1,6 @@
 using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
 
@@ -10,6 +12,28 @@ namespace Loom.AspNetCore.Clients;
 /// </summary>
 internal static class DataDecoding
 {
+    /// <summary>
+    /// Decodes an operation, and charges its objects to the caller. The gate has seen only its bytes, and a few of them
+    /// can become an object of a hundred.
+    /// </summary>
+    /// <exception cref="LoomException">Overloaded, if the caller's share has no room for the objects.</exception>
+    public static Operation Decode(ByteString operation, ServerCallContext context)
+    {
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Operation decoded = Decode(operation);
+        long bytes = GC.GetAllocatedBytesForCurrentThread() - before;
+        if (
+            bytes > CallGate.CallBytes / 8
+            && CallTicket.Of(context.GetHttpContext()) is { } ticket
+            && !ticket.TryTake(bytes)
+        )
+        {
+            throw CallGate.ShareUsedUp(ticket.Account);
+        }
+
+        return decoded;
+    }
+
     /// <summary>Decodes the operation of a read or a write.</summary>
     /// <exception cref="LoomException">FeatureNotSupported if a newer version has written it, or InvalidRequest if it
     /// is malformed.</exception>

@@ -28,7 +28,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
 
         ReadConsistency consistency = ConsistencyOf(request);
         await caller.ReachAsync(new Revision(request.MinRevision), context.CancellationToken);
-        Operation? operation = request.Operation.IsEmpty ? null : DataDecoding.Decode(request.Operation);
+        Operation? operation = request.Operation.IsEmpty ? null : DataDecoding.Decode(request.Operation, context);
         if (operation is RangeOperation { Query: var query })
         {
             RangeResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
@@ -117,7 +117,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         switch (write.WriteCase)
         {
             case StoreWrite.WriteOneofCase.Operation:
-                return DataDecoding.Decode(write.Operation) switch
+                return DataDecoding.Decode(write.Operation, context) switch
                 {
                     PutOperation put => ResponseTo(await caller.PutAsync(put, CancellationToken.None)),
                     DeleteOperation delete => await DeleteAsync(caller, delete, write.MaxBytes, context),

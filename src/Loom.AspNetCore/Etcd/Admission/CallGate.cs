@@ -65,6 +65,12 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
         return Task.CompletedTask;
     }
 
+    public static LoomException ShareUsedUp(Account account) =>
+        new(
+            LoomErrorCode.Overloaded,
+            $"The open calls and watches of {account} hold its whole share of this member's memory. Nothing was applied. End some of them, and try again."
+        );
+
     private static bool IsGrpc(HttpRequest request) =>
         HttpProtocol.IsHttp2(request.Protocol)
         && request.ContentType?.StartsWith("application/grpc", StringComparison.Ordinal) == true;
@@ -158,11 +164,6 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
             );
         }
 
-        return EtcdError.From(
-            new LoomException(
-                LoomErrorCode.Overloaded,
-                $"The open calls and watches of {account} hold its whole share of this member's memory. Nothing was applied. End some of them, and try again."
-            )
-        );
+        return EtcdError.From(ShareUsedUp(account));
     }
 }

@@ -54,6 +54,27 @@ internal sealed class CallGateTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
+    public async Task The_objects_of_a_client_s_operations_are_charged_and_not_only_their_bytes()
+    {
+        await using TestNode node = await StartAsync(SmallPool);
+        await using LoomClient ann = new(
+            new LoomClientOptions
+            {
+                Endpoints = [$"http://{node.Endpoint}"],
+                User = "ann",
+                Password = "secret",
+            }
+        );
+        Transaction many = new([.. Enumerable.Repeat(Conditions.Exists("k"), 10_000)], [], []);
+
+        await Assert.ThatAsync(
+            () => ann.TransactAsync(many),
+            Throws.InstanceOf<LoomException>().With.Message.Contains("its whole share")
+        );
+    }
+
+    [Test]
     public async Task Old_calls_of_strangers_make_way_for_a_login_from_the_same_address()
     {
         await using TestNode node = await StartAsync(SmallPool);
