@@ -214,16 +214,18 @@ internal sealed class RevertTests : WithMaps
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_backup_serves_where_the_history_is_gone()
+    public async Task A_backup_serves_where_the_history_is_gone([Values] bool isEncrypted)
     {
         await AddCustomersAsync();
         string[] before = All();
         using Shell shell = new();
-        await LoomAsync($"backup save {shell.At("b")}");
+        await LoomAsync($"backup key {shell.At("key")}");
+        string backup = shell.At("b") + (isEncrypted ? $" --backup-key-file {shell.At("key")}" : "");
+        await LoomAsync($"backup save {backup}");
         await LoomAsync("del customers/ --prefix");
         await CompactAsync(Now);
 
-        CommandRun run = await LoomAsync($"revert customers --map --backup {shell.At("b")} --yes");
+        CommandRun run = await LoomAsync($"revert customers --map --backup {backup} --yes");
 
         Assert.That(run.Code, Is.Zero, run.Error);
         Assert.That(All(), Is.EqualTo(before));

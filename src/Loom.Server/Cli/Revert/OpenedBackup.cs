@@ -31,6 +31,9 @@ internal sealed class OpenedBackup(DirectoryInfo folder, LoomStore store) : IAsy
             return await LocalFiles.RunAsync(async () =>
             {
                 await LoomBackup.RestoreAsync(input.Storage, input.Name, options, restore, session.CancellationToken);
+
+                // Only the restore needs the key. A store refuses a key for which it has no scheduled backups.
+                options.BackupKeyFile = "";
                 return new OpenedBackup(folder, await LoomStore.OpenAsync(options, session.CancellationToken));
             });
         }
