@@ -1,5 +1,6 @@
 using System.Collections;
 using Loom.Platform;
+using Loom.Server.Errors;
 
 namespace Loom.Server.Cli;
 
@@ -80,7 +81,7 @@ internal sealed record CommandContext
 
     private static bool ReadAnswer(string question)
     {
-        Console.Error.Write($"{question} [y/N] ");
+        Console.Error.Write($"{TerminalText.Lines(question)} [y/N] ");
         return Console.ReadLine()?.Trim().ToUpperInvariant() is "Y" or "YES";
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Configuration;
@@ -125,7 +126,7 @@ internal sealed class CommandLineOptions
             from option in (Option<string?>[])[endpoints, named, certs, cacert, cert, key, user]
             let value = parsed.GetValue(option)
             where value is not null
-            select $" {option.Name} {Data.RangeArguments.ForShell(option == user ? value.Split(':')[0] : value)}";
+            select $" {option.Name} {ShellWord.Of(option == user ? value.Split(':')[0] : value)}";
         return string.Concat(words) + (parsed.GetValue(skipVerify) ? $" {skipVerify.Name}" : "");
     }
 
@@ -273,7 +274,7 @@ internal sealed class CommandSession(
         if (!quiet)
         {
             Progress.Clear();
-            context.Error.WriteLine(text);
+            context.Error.WriteLine(TerminalText.Lines(text));
         }
     }
 

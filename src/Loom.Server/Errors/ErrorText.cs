@@ -8,10 +8,11 @@ internal static class ErrorText
 {
     public static void Write(TextWriter output, string problem, string? fix, string? code = null)
     {
+        problem = TerminalText.Cell(problem);
         output.WriteLine(code is null ? $"error: {problem}" : $"error {code}: {problem}");
         if (!string.IsNullOrEmpty(fix))
         {
-            output.WriteLine($"hint: {fix}");
+            output.WriteLine($"hint: {TerminalText.Cell(fix)}");
         }
     }
 

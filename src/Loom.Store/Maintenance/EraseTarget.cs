@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Platform;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
@@ -31,7 +32,7 @@ internal static class EraseTarget
             throw new LoomException(
                 LoomErrorCode.InvalidRequest,
                 $"Records of the map {map} are not indexed yet, so its indexes may still hold their old values. Nothing was erased. "
-                    + $"Start the application that has the indexes, and wait until this shows no pending record: loom map indexes {map}. Then erase again."
+                    + $"Start the application that has the indexes, and wait until this shows no pending record: loom map indexes {ShellWord.Of(map)}. Then erase again."
             );
         }
 

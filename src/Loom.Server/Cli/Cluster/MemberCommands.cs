@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin;
+using Loom.Platform;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
@@ -128,8 +129,8 @@ internal static class MemberCommands
                     throw CommandException.Usage(
                         $"{next.Name} is a voter already, so it cannot take the place of {leaving.Name}",
                         leaving.Role is "voter" or "suspended"
-                            ? $"name a learner or a standby, or take {leaving.Name} out without one: loom member remove {leaving.Name}"
-                            : $"name the member that goes first: loom member replace {next.Name} {leaving.Name}"
+                            ? $"name a learner or a standby, or take {leaving.Name} out without one: loom member remove {ShellWord.Of(leaving.Name)}"
+                            : $"name the member that goes first: loom member replace {ShellWord.Of(next.Name)} {ShellWord.Of(leaving.Name)}"
                     );
                 }
 

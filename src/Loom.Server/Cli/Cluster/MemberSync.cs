@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Platform;
 using Loom.Store.Inspection;
 using Loom.Store.Options;
 using MemberChange = Loom.Client.Protos.Admin.MemberChange;
@@ -105,7 +106,7 @@ internal static class MemberSync
         ClusterMember successor = spare.Find(standby => standby.Datacenter == voter.Datacenter)
             ?? throw CommandException.Failure(
                 $"the list lacks the voter {voter.Name}, and has no standby in {voter.Datacenter} that could take its vote. Nothing was changed",
-                $"correct the list, or first move the vote: loom member replace {voter.Name} NEW"
+                $"correct the list, or first move the vote: loom member replace {ShellWord.Of(voter.Name)} NEW"
             );
         spare.Remove(successor);
         return successor;

@@ -61,7 +61,7 @@ internal sealed class MemberWait(CommandSession session, string name)
                 throw new CommandException(
                     ExitCode.Unhealthy,
                     $"{name} has not caught up within {GoDuration.Write(limit)}: {state}",
-                    $"look at its log and at loom status; to wait longer, run: loom member wait {name}"
+                    $"look at its log and at loom status; to wait longer, run: loom member wait {ShellWord.Of(name)}"
                 );
             }
 

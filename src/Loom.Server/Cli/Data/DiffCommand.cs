@@ -121,7 +121,7 @@ internal sealed class DiffCommand
             && session.Context.Environment["NO_COLOR"] is not string { Length: > 0 };
         foreach (string line in UnifiedDiff.Of(change.Before?.Value ?? default, change.After?.Value ?? default))
         {
-            session.Data.Line(
+            session.Data.StyledLine(
                 hasColours && line[0] is '-' or '+' ? $"\e[{(line[0] == '-' ? 31 : 32)}m{line}\e[0m" : line
             );
         }

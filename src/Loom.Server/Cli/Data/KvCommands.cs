@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Platform;
 using Loom.Server.Cli.Revert;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
@@ -163,7 +164,7 @@ internal static class KvCommands
             throw new CommandException(
                 refusal.ExitCode,
                 $"the key is a record of the map {name}, whose indexes would miss a plain put. Nothing was applied",
-                $"read its revision with loom map get {name} KEY, and then run: loom map put {name} KEY JSON --if-revision REVISION",
+                $"read its revision with loom map get {ShellWord.Of(name)} KEY, and then run: loom map put {ShellWord.Of(name)} KEY JSON --if-revision REVISION",
                 refusal.Code
             );
         }

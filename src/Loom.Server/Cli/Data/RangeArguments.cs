@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Loom.Platform;
 
 namespace Loom.Server.Cli.Data;
 
@@ -35,17 +36,12 @@ internal sealed class RangeArguments(string prefixHelp = "all keys that begin wi
     public string Words(ParseResult parsed)
     {
         string rest =
-            parsed.GetValue(behind) is { } end ? " " + ForShell(end)
+            parsed.GetValue(behind) is { } end ? " " + ShellWord.Of(end)
             : parsed.GetValue(prefix) ? " --prefix"
             : parsed.GetValue(fromKey) ? " --from-key"
             : "";
-        return ForShell(parsed.GetValue(first)!) + rest;
+        return ShellWord.Of(parsed.GetValue(first)!) + rest;
     }
-
-    public static string ForShell(string word) =>
-        word.Length > 0 && word.All(one => char.IsAsciiLetterOrDigit(one) || one is '/' or '.' or '_' or '-' or ':')
-            ? word
-            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     /// <summary>
     /// Returns the range that a key and an optional end describe together with <c>--prefix</c> and <c>--from-key</c>.

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Loom.AspNetCore.Records;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -33,7 +34,7 @@ internal static class CorrectCommand
             long revision = OptionValues.Positive(parsed, read)
                 ?? throw CommandException.Usage(
                     "--if-revision is missing, so this could overwrite a change of the application; nothing was changed",
-                    $"add the revision that this command shows: loom map get {map.Name} {MapCommands.ForShell(written)}"
+                    $"add the revision that this command shows: loom map get {ShellWord.Of(map.Name)} {ShellWord.Of(written)}"
                 );
             byte[] input = parsed.GetValue(value) is { } text and not "-"
                 ? Encoding.UTF8.GetBytes(text)
@@ -56,7 +57,7 @@ internal static class CorrectCommand
 
         string names = string.Join(", ", state.Indexes.Select(index => index.Stored.Name).Distinct());
         map.Session.Note(
-            $"The application will index {what} afterwards ({names}). Follow that with: loom map indexes {map.Name}"
+            $"The application will index {what} afterwards ({names}). Follow that with: loom map indexes {ShellWord.Of(map.Name)}"
         );
         if (state.Indexes.Any(index => IndexDefinition.IsUniqueId(index.Stored.Id)))
         {

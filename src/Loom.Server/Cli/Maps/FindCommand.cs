@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -68,7 +69,7 @@ internal static class FindCommand
             : throw new CommandException(
                 ExitCode.Failure,
                 $"the index {index.Name} is not built, so it may lack any record, and only the application can build it",
-                $"start the application, or search all values with grep in the output of: loom map records {map.Name}",
+                $"start the application, or search all values with grep in the output of: loom map records {ShellWord.Of(map.Name)}",
                 LoomError.NameOf(LoomErrorCode.IndexNotBuilt)
             );
 
@@ -76,7 +77,7 @@ internal static class FindCommand
         new(
             ExitCode.Warning,
             $"the result may be incomplete. The application has not indexed these records yet, so they were not searched: {IndexCommands.PendingText(state, index)}",
-            $"read them with loom map get {map.Name} KEY, or search again when the application has indexed them"
+            $"read them with loom map get {ShellWord.Of(map.Name)} KEY, or search again when the application has indexed them"
         );
 
     private static async IAsyncEnumerable<KeyValue> MatchesAsync(
@@ -105,7 +106,7 @@ internal static class FindCommand
                 yield return record
                     ?? throw CommandException.Failure(
                         $"the index {index} has an entry whose record does not exist",
-                        $"let the application build it anew, after: loom map drop-index {map.Name} {index}"
+                        $"let the application build it anew, after: loom map drop-index {ShellWord.Of(map.Name)} {ShellWord.Of(index)}"
                     );
             }
         }

@@ -45,8 +45,4 @@ internal static class MapCommands
 
     public static Argument<string> KeyArgument(this Command command) =>
         command.Argument<string>("key", "the record's key, such as 42, or acme,42 for a tuple");
-
-    /// <summary>Puts a key with double quotes into single ones, so that a shell passes it on as it is.</summary>
-    public static string ForShell(string key) =>
-        key.Contains('"', StringComparison.Ordinal) ? $"'{key.Replace("'", @"'\''", StringComparison.Ordinal)}'" : key;
 }

@@ -1,4 +1,5 @@
 using Loom.AspNetCore.Records;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -57,7 +58,7 @@ internal sealed class MapSession(CommandSession session, string name)
             [] => throw new CommandException(
                 ExitCode.NotFound,
                 $"the map {name} has no record {key}",
-                $"loom map records {name} shows the keys; put single quotes around a key that has double ones"
+                $"loom map records {ShellWord.Of(name)} shows the keys; put single quotes around a key that has double ones"
             ),
             _ => throw CommandException.Usage(
                 $"the key {key} can mean {found.Length} records of the map {name}, and nothing was changed",
@@ -79,7 +80,7 @@ internal sealed class MapSession(CommandSession session, string name)
             [] => throw new CommandException(
                 ExitCode.NotFound,
                 $"the map {name} has no index {index}",
-                $"loom map indexes {name} shows its indexes"
+                $"loom map indexes {ShellWord.Of(name)} shows its indexes"
             ),
             _ => throw CommandException.Usage(
                 $"the map {name} has {found.Length} indexes named {index}, from different versions of the application",
@@ -110,9 +111,8 @@ internal sealed class MapSession(CommandSession session, string name)
         new(
             ExitCode.CompareFailed,
             $"the record {key} does not have revision {revision} now, and nothing was changed",
-            $"read it again, and start from what it holds now: loom map get {name} {MapCommands.ForShell(key)}"
+            $"read it again, and start from what it holds now: loom map get {ShellWord.Of(name)} {ShellWord.Of(key)}"
         );
 
-    private string ExactKeyOf(KeyValue record) =>
-        MapCommands.ForShell(RecordKeyText.ShowQuoted(Keys.IdOf(record.Key).Span));
+    private string ExactKeyOf(KeyValue record) => ShellWord.Of(RecordKeyText.ShowQuoted(Keys.IdOf(record.Key).Span));
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Loom.AspNetCore.Records;
+using Loom.Platform;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Data;
 using Loom.Server.Errors;
@@ -198,7 +199,7 @@ internal sealed class RevertCommand
             ? readings[existing.FirstOrDefault()]
             : throw CommandException.Usage(
                 $"the key {record} can mean {existing.Count} records of the map {name}, and nothing was changed",
-                $"write it as loom map records {name} shows it"
+                $"write it as loom map records {ShellWord.Of(name)} shows it"
             );
     }
 

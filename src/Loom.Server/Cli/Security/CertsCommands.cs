@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using Loom.Platform;
 using Loom.Server.Certificates;
 using Loom.Server.Errors;
 
@@ -82,7 +83,7 @@ internal sealed class CertsCommands(CommandLineOptions common)
             {
                 throw CommandException.Failure(
                     $"{holder.Name} has a certificate already, and nothing was changed",
-                    $"to renew it, run: loom certs renew {holder.Name}"
+                    $"to renew it, run: loom certs renew {ShellWord.Of(holder.Name)}"
                 );
             }
 

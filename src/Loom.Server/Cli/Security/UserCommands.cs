@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Loom.Client.Protos.Etcd;
 using Loom.Client.Translation;
+using Loom.Platform;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Security;
@@ -70,7 +71,9 @@ internal sealed class UserCommands(CommandLineOptions common)
         }
         else if (roles.Count == 0)
         {
-            session.Note($"note: {name} has no role, and so may use no key; give one: loom user grant {name} ROLE");
+            session.Note(
+                $"note: {name} has no role, and so may use no key; give one: loom user grant {ShellWord.Of(name)} ROLE"
+            );
         }
         else
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 
@@ -66,7 +67,9 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
                 session.Note($"note: the password is saved as plain text in {file.Location}");
             }
 
-            session.Note($"note: write --context {added}, or make it the default: loom context use {added}");
+            session.Note(
+                $"note: write --context {added}, or make it the default: loom context use {ShellWord.Of(added)}"
+            );
             return ExitCode.Ok;
         });
     }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
+using Loom.Server.Errors;
 using Spectre.Console;
 
 namespace Loom.Server.Cli.Shell;
@@ -49,7 +50,10 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    public void Line(string text) => output.WriteLine(text);
+    public void Line(string text) => output.WriteLine(TerminalText.Lines(text));
+
+    /// <summary>Prints a line with its control codes. The caller must have checked all stored text in it.</summary>
+    public void StyledLine(string text) => output.WriteLine(text);
 
     public void LineOrJson(string line, IJsonOutput json)
     {
@@ -71,6 +75,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     {
         if (text is not null)
         {
+            text = TerminalText.Cell(text);
             output.WriteLine(Mode == OutputMode.Plain ? $"{name}\t{text}" : $"{name, -11} {text}");
         }
     }
@@ -120,6 +125,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     /// </summary>
     public void Table(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows, bool isWide = false)
     {
+        rows = [.. rows.Select(row => row.Select(TerminalText.Cell).ToArray())];
         if (Mode == OutputMode.Plain)
         {
             foreach (IReadOnlyList<string> row in rows)
@@ -183,14 +189,9 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     public static string Printable(ReadOnlyMemory<byte> bytes)
     {
         string? text = TryText(bytes);
-        if (text is not null && !text.Any(char.IsControl))
-        {
-            return text;
-        }
-
         return text is null
             ? string.Concat(bytes.ToArray().Select(b => b is >= 0x20 and < 0x7F ? ((char)b).ToString() : $"\\x{b:x2}"))
-            : string.Concat(text.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : c.ToString()));
+            : TerminalText.Cell(text);
     }
 
     /// <summary>Returns a copy of the bytes if they are not valid UTF-8, and otherwise null.</summary>

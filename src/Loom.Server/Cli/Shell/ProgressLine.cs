@@ -1,3 +1,5 @@
+using Loom.Server.Errors;
+
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
@@ -35,7 +37,9 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
 
             shown = step;
             shownAt = now;
-            string line = $"{step}{(share is { } known ? Bar(Math.Clamp(known, 0, 1)) : "")} {detail}";
+            string line = TerminalText.Cell(
+                $"{step}{(share is { } known ? Bar(Math.Clamp(known, 0, 1)) : "")} {detail}"
+            );
 
             // Cut the line to the terminal's width, because a line that wraps cannot be redrawn.
             error.Write($"\r{line[..Math.Min(line.Length, width - 1)]}{EraseRest}");

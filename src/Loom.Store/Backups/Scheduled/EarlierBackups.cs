@@ -1,3 +1,5 @@
+using Loom.Platform;
+
 namespace Loom.Store.Backups;
 
 /// <summary>
@@ -80,8 +82,7 @@ internal static class EarlierBackups
     /// <summary>
     /// Returns the path of a backup as a shell argument. It is quoted if necessary, because a URL may have parameters.
     /// </summary>
-    public static string Argument(LoomBackupFile file) =>
-        file.Path.AsSpan().ContainsAny("?& ") ? $"'{file.Path}'" : file.Path;
+    public static string Argument(LoomBackupFile file) => ShellWord.Of(file.Path);
 
     private static Task<List<LoomBackupFile>> FindAsync(
         GuardedStorage storage,
