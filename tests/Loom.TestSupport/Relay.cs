@@ -19,6 +19,8 @@ internal sealed class Relay : IDisposable
     private volatile int rate = int.MaxValue;
     private volatile TcpClient? muted;
     private volatile int delayMilliseconds;
+    private volatile Func<byte[], bool>? held;
+    private volatile bool isHolding;
 
     /// <param name="endpoint">Where the node listens.</param>
     /// <param name="port">Where the relay listens; 0: any free port.</param>
@@ -58,6 +60,17 @@ internal sealed class Relay : IDisposable
 
     /// <summary>Connections stay open, and no byte arrives.</summary>
     public void Freeze() => isFrozen = true;
+
+    /// <summary>Acts like a partition: connections carry nothing for now, and lose no byte, because TCP would repeat it.</summary>
+    /// <param name="chooses">Gets the first bytes that the node was sent on a connection. Null ends the partition.</param>
+    public void Hold(Func<byte[], bool>? chooses)
+    {
+        isHolding = false;
+        held = chooses;
+    }
+
+    /// <summary>Whether the last <see cref="Hold"/> has stopped any bytes.</summary>
+    public bool IsHolding => isHolding;
 
     /// <summary>Delays what the node receives.</summary>
     public void Delay(int milliseconds) => delayMilliseconds = milliseconds;
@@ -102,13 +115,16 @@ internal sealed class Relay : IDisposable
             far = new() { NoDelay = true };
         near.NoDelay = true;
         await far.ConnectAsync(target, ended.Token);
-        await Task.WhenAny(CopyAsync(near, far, isFromNode: false), CopyAsync(far, near, isFromNode: true));
+        Greeting greeting = new();
+        await Task.WhenAny(
+            CopyAsync(near, far, greeting, isFromNode: false),
+            CopyAsync(far, near, greeting, isFromNode: true)
+        );
     }
 
-    private async Task CopyAsync(TcpClient from, TcpClient to, bool isFromNode)
+    private async Task CopyAsync(TcpClient from, TcpClient to, Greeting greeting, bool isFromNode)
     {
         byte[] buffer = new byte[16 * 1024];
-        List<byte> greeting = [];
         while (await from.GetStream().ReadAsync(buffer, ended.Token) is > 0 and int count)
         {
             if (isFromNode && Interlocked.Add(ref budget, -count) < 0)
@@ -123,13 +139,13 @@ internal sealed class Relay : IDisposable
                     Freeze();
                 }
 
-                greeting.AddRange(buffer.Take(Math.Min(count, 128 - greeting.Count)));
-                if (blocked is { } ids && greeting.ToArray().AsSpan().IndexOf(ids) >= 0)
+                greeting.Add(buffer.AsSpan(0, count));
+                if (blocked is { } ids && greeting.Bytes.AsSpan().IndexOf(ids) >= 0)
                 {
                     return;
                 }
 
-                if (count > 1300 && narrow is { } member && greeting.ToArray().AsSpan().IndexOf(member) >= 0)
+                if (count > 1300 && narrow is { } member && greeting.Bytes.AsSpan().IndexOf(member) >= 0)
                 {
                     // TCP would repeat the packet until it passes, so the bytes behind it wait too.
                     while (narrow is not null)
@@ -146,10 +162,32 @@ internal sealed class Relay : IDisposable
                 await Task.Delay(delayMilliseconds, ended.Token);
             }
 
+            while (held?.Invoke(greeting.Bytes) == true)
+            {
+                isHolding = true;
+                await Task.Delay(20, ended.Token);
+            }
+
             await Task.Delay((int)(count * 1000L / rate), ended.Token);
             if (!isFrozen && to != muted)
             {
                 await to.GetStream().WriteAsync(buffer.AsMemory(0, count), ended.Token);
+            }
+        }
+    }
+
+    /// <summary>The first bytes that the node was sent on a connection. They say who calls.</summary>
+    private sealed class Greeting
+    {
+        private const int MaxBytes = 128;
+
+        public byte[] Bytes { get; private set; } = [];
+
+        public void Add(ReadOnlySpan<byte> sent)
+        {
+            if (Bytes.Length < MaxBytes)
+            {
+                Bytes = [.. Bytes, .. sent[..Math.Min(sent.Length, MaxBytes - Bytes.Length)]];
             }
         }
     }

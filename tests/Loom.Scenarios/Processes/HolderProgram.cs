@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Loom.Scenarios.Transactions;
+using Loom.Scenarios.Typed;
 using Loom.Store.Options;
 using Loom.TestSupport;
 
@@ -18,9 +18,9 @@ internal static class HolderProgram
 
     public static async Task<int> Main(string[] arguments)
     {
-        if (arguments is [TransactionProgram.Role, string member, string data, string peers])
+        if (arguments is [ApplicationProgram.Role, .. string[] settings])
         {
-            return await TransactionProgram.RunAsync(member, data, peers);
+            return await ApplicationProgram.RunAsync(settings);
         }
 
         if (arguments is not ["holder", string name, string directory, string members, string seconds, string fenced])

@@ -1,38 +1,24 @@
-using System.Diagnostics;
-using System.Text.Json;
+namespace Loom.Scenarios.Typed;
 
-namespace Loom.Scenarios.Transactions;
-
-/// <summary>
-/// Random transactions on a small map with an index. One that writes also puts its own record under <c>NAME/log/</c>.
-/// So the store tells which transactions of a killed process were applied.
-/// </summary>
-internal sealed class RandomTransactions
+/// <summary>Random reads, queries and writes on a small map with an index. <see cref="SerialChecker"/> is their model.</summary>
+internal sealed class RandomTransactions : TypedWorkload
 {
     private const int Keys = 12;
     private const int Groups = 3;
-    private const int Callers = 6;
 
     private static readonly StepKind[] Kinds = [.. Enum.GetValues<StepKind>(), StepKind.Get];
 
-    private readonly ILoomStore store;
-    private readonly string name;
-    private readonly Anomaly seeded;
     private readonly LoomMap<int, Row> rows;
     private readonly LoomIndex<int, int, Row> byGroup;
 
-    public RandomTransactions(ILoomStore store, string name, Anomaly seeded)
+    public RandomTransactions(WorkloadSetup setup)
+        : base(setup)
     {
-        (this.store, this.name, this.seeded) = (store, name, seeded);
-        rows = new LoomMap<int, Row>(store, name);
+        rows = new LoomMap<int, Row>(setup.Store, setup.Map);
         byGroup = rows.AddIndex("group", row => row.Group);
     }
 
-    /// <summary>Prints each acknowledged transaction as a line of JSON, until it is stopped.</summary>
-    public Task RunAsync(CancellationToken stop) =>
-        Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => Task.Run(() => CallAsync(stop), CancellationToken.None)));
-
-    private static List<Step> Plan(Random random)
+    public override Step[] Plan(Random random)
     {
         List<Step> steps = [];
 
@@ -55,39 +41,10 @@ internal sealed class RandomTransactions
             }
         }
 
-        return steps;
+        return [.. steps];
     }
 
-    private async Task CallAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            TransactionRecord record = new(
-                Guid.NewGuid().ToString("N"),
-                [.. Plan(Random.Shared)],
-                Stopwatch.GetTimestamp()
-            );
-            try
-            {
-                Revision committed = await store.CommitAsync(
-                    async t =>
-                    {
-                        record = await RunAsync(t, record);
-                    },
-                    CancellationToken.None
-                );
-                record = record with { Ended = Stopwatch.GetTimestamp(), Revision = committed.Number };
-                await Console.Out.WriteLineAsync($"{name} {JsonSerializer.Serialize(record)}");
-            }
-            catch (LoomException exception)
-            {
-                await Console.Out.WriteLineAsync($"failed: {exception.Message}");
-                await Task.Delay(50, CancellationToken.None);
-            }
-        }
-    }
-
-    private async Task<TransactionRecord> RunAsync(LoomTransaction t, TransactionRecord plan)
+    public override async Task<Step[]> RunAsync(LoomTransaction t, TransactionRecord plan)
     {
         List<Step> done = [];
         foreach (Step step in plan.Steps)
@@ -114,17 +71,22 @@ internal sealed class RandomTransactions
             await Task.Yield();
         }
 
-        TransactionRecord record = plan with { Steps = [.. done], FollowedOthers = t.Reads.FollowsOthers };
-        if (record.Writes)
-        {
-            t.Put($"{name}/log/{plan.Id}", record);
-        }
+        return [.. done];
+    }
 
-        return record;
+    public override async Task<List<Finding>> CheckAsync(IReadOnlyList<TransactionRecord> serial, Revision end)
+    {
+        SerialChecker model = new(serial);
+        return
+        [
+            .. model.Found,
+            .. await CompareAsync(rows.All().AtRevision(end), model.Rows),
+            .. await CompareAsync(byGroup.All().AtRevision(end), model.Rows),
+        ];
     }
 
     private bool IsLeftOpen(Step first, TransactionRecord plan) =>
-        seeded
+        Setup.Seeded
         == (
             first.Kind != StepKind.Get ? Anomaly.Phantom
             : plan.Steps.Any(step => step.Writes && step.Key == first.Key) ? Anomaly.LostUpdate
@@ -160,7 +122,10 @@ internal sealed class RandomTransactions
     {
         if (step.Kind == StepKind.Get)
         {
-            Row? row = t is null ? rows.Get(step.Key) : await t.GetAsync(rows, step.Key);
+            Row? row =
+                t is not null ? await t.GetAsync(rows, step.Key)
+                : Setup.Store is ILoomLocalStore ? rows.Get(step.Key)
+                : await rows.GetAsync(step.Key);
             return row is null ? [] : [$"{step.Key}={row.Stamp}"];
         }
 

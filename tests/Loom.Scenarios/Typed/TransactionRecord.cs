@@ -1,4 +1,4 @@
-namespace Loom.Scenarios.Transactions;
+namespace Loom.Scenarios.Typed;
 
 internal enum StepKind
 {
@@ -11,7 +11,7 @@ internal enum StepKind
     Delete,
 }
 
-/// <summary>What a checker can find. A process can be told to leave the reads open that cause it.</summary>
+/// <summary>What a checker can find. A process can be told to cause most of them on purpose.</summary>
 internal enum Anomaly
 {
     None,
@@ -19,14 +19,39 @@ internal enum Anomaly
     WriteSkew,
     Phantom,
     Order,
+    LostWrite,
+    AppliedTwice,
+    FailedButApplied,
+    WrongState,
+    Duplicate,
+    UnexpectedError,
+    Stall,
 }
+
+/// <summary>What a call was told.</summary>
+internal enum CallEnd
+{
+    Unknown,
+    Committed,
+
+    /// <summary>The store has refused it for a reason that the workload provokes.</summary>
+    Refused,
+
+    /// <summary>It has met an outage, and may be retried.</summary>
+    NotApplied,
+
+    /// <summary>It has failed with an error that no kill, pause or cut explains.</summary>
+    Unexpected,
+}
+
+internal sealed record Finding(Anomaly Kind, string What);
 
 /// <summary>A record of the map. Each write has its own stamp, so a read names the write that it saw.</summary>
 internal sealed record Row(int Group, string Stamp);
 
 /// <param name="Kind">What the step does.</param>
 /// <param name="Key">The key, or the first key of the range.</param>
-/// <param name="Number">The end of the range, or the group that is put or looked up.</param>
+/// <param name="Number">The end of the range, or the group or number that is put, added or looked up.</param>
 /// <param name="Seen">Of a read: "key=stamp" for each record, or the count.</param>
 internal sealed record Step(StepKind Kind, int Key, int Number, string[] Seen)
 {
@@ -37,7 +62,7 @@ internal sealed record Step(StepKind Kind, int Key, int Number, string[] Seen)
 /// <param name="Id">Unique among all processes.</param>
 /// <param name="Steps">Its reads and writes, in their order.</param>
 /// <param name="Began">When the call began.</param>
-/// <param name="Ended">When the call returned. Never, if its outcome was unknown.</param>
+/// <param name="Ended">When the call returned. The record in the store does not know that, and says never.</param>
 /// <param name="Revision">The revision of its writes, or that which it has read if it has none.</param>
 internal sealed record TransactionRecord(
     string Id,
@@ -49,6 +74,20 @@ internal sealed record TransactionRecord(
 {
     /// <summary>Whether it ran on the writes of earlier transactions of its group.</summary>
     public bool FollowedOthers { get; init; }
+
+    public string Map { get; init; } = "";
+
+    /// <summary>The version of the application that made the call.</summary>
+    public int Version { get; init; }
+
+    public CallEnd End { get; init; }
+
+    public string? Error { get; init; }
+
+    /// <summary>Whether its process was the leader when the call returned.</summary>
+    public bool WasLeader { get; init; }
+
+    public bool HasFailed => End is not (CallEnd.Committed or CallEnd.Refused);
 
     public bool Writes => Steps.Any(step => step.Writes);
 }

@@ -1,35 +1,24 @@
 using System.Globalization;
 
-namespace Loom.Scenarios.Transactions;
+namespace Loom.Scenarios.Typed;
 
 /// <summary>
-/// Proves a history strictly serializable by giving the serial order: that of the revisions. It runs the transactions
-/// one after the other on a dictionary. Each read must see there what it saw in the cluster.
+/// Runs <see cref="RandomTransactions"/> one after the other on a dictionary, in the order of their revisions. Each read
+/// must see there what it saw in the cluster.
 /// </summary>
 internal sealed class SerialChecker
 {
     private readonly SortedDictionary<int, Row> rows = [];
 
-    public SerialChecker(IEnumerable<TransactionRecord> history)
+    public SerialChecker(IEnumerable<TransactionRecord> serial)
     {
-        TransactionRecord[] serial =
-        [
-            .. history.OrderBy(one => one.Revision).ThenBy(one => !one.Writes).ThenBy(one => one.Began),
-        ];
-        long latestBegin = 0;
         foreach (TransactionRecord transaction in serial)
         {
-            if (transaction.Ended < latestBegin)
-            {
-                Found.Add((Anomaly.Order, $"{transaction.Id} ended before a transaction began that comes before it"));
-            }
-
-            latestBegin = Math.Max(latestBegin, transaction.Began);
             Run(transaction);
         }
     }
 
-    public List<(Anomaly Kind, string What)> Found { get; } = [];
+    public List<Finding> Found { get; } = [];
 
     /// <summary>The records after the last transaction.</summary>
     public IReadOnlyDictionary<int, Row> Rows => rows;
@@ -58,7 +47,7 @@ internal sealed class SerialChecker
             else if (Read(step) is var expected && !expected.SequenceEqual(step.Seen))
             {
                 Found.Add(
-                    (
+                    new Finding(
                         Classify(transaction, step, expected),
                         $"{step.Kind}({step.Key}, {step.Number}) of {transaction.Id} at revision {transaction.Revision} saw [{string.Join(' ', step.Seen)}], not [{string.Join(' ', expected)}]"
                     )
