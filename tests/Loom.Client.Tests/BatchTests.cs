@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Client.Tests.Support;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;

@@ -1,5 +1,4 @@
 using Loom.Client.Calls;
-using Loom.Client.Tests.Support;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;

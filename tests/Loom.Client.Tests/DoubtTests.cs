@@ -1,5 +1,5 @@
-using Loom.Client.Tests.Support;
 using Loom.Jobs;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 

@@ -1,29 +1,21 @@
-using Loom.Client.Tests.Support;
-using Loom.TestSupport;
+using Loom.TestNodes;
 
 namespace Loom.Client.Tests;
 
-/// <summary>Three voters and an observer for all tests of this project. The tests run one after the other.</summary>
+/// <summary>Three voters and an observer for the tests of the client itself. The tests run one after the other.</summary>
 [SetUpFixture]
 internal sealed class SharedServers
 {
-    private static InProcessCluster<TestServer> cluster = null!;
+    private static ServerCluster cluster = null!;
 
-    public static IReadOnlyList<TestServer> Voters => [.. cluster.Names.Select(name => cluster[name])];
+    public static IReadOnlyList<TestServer> Voters => cluster.Voters;
 
-    public static TestServer Observer => cluster["observer"];
+    public static TestServer Observer => cluster.Observer;
 
-    public static TestServer Follower => Voters.First(voter => voter.Store.Status.Raft.Role != ReplicaRole.Leader);
+    public static TestServer Follower => cluster.Follower;
 
     [OneTimeSetUp]
-    public async Task StartAsync()
-    {
-        cluster = await new TestServer.Kind().StartClusterAsync(ClusterLayout.OfVoters(3));
-        TestServer observer = new($"Loom:Seeds={cluster.Layout.PeerUrlOf("m0")}", "Loom:Datacenter=edge");
-        cluster.Add("observer", observer);
-        await observer.StartAsync();
-        await Wait.UntilAsync(() => Observer.Store.Cluster.Members.All(member => member.ClientUrls.Count > 0));
-    }
+    public async Task StartAsync() => cluster = await ServerCluster.RentAsync();
 
     [OneTimeTearDown]
     public async Task StopAsync() => await cluster.DisposeAsync();

@@ -1,4 +1,5 @@
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,7 @@ internal sealed class ConfigurationSampleTests
     private static readonly SampleConsole Console = new();
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Configuration_follows_the_store()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -32,6 +34,7 @@ internal sealed class ConfigurationSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_host_loads_its_configuration()
     {
         await using LoomTestStore test = new();

@@ -1,11 +1,13 @@
 using System.Text;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests;
 
 /// <summary>Runs the samples of the guides on locks and on leader election.</summary>
+[OnEachStore]
 internal sealed class LockSampleTests
 {
     private const string Page = "docs/embed/locks.md";
@@ -15,7 +17,7 @@ internal sealed class LockSampleTests
     [Test]
     public async Task One_caller_holds_the_lock_at_a_time()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: lock
         // using Loom;
@@ -34,6 +36,7 @@ internal sealed class LockSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_former_holder_cannot_write()
     {
         // sample: lock-paused
@@ -66,7 +69,7 @@ internal sealed class LockSampleTests
     [Test]
     public async Task Long_work_under_a_lock()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         CancellationToken ct = CancellationToken.None;
 
         // sample: lock-options
@@ -83,13 +86,13 @@ internal sealed class LockSampleTests
 
         await hold.Fenced.CommitAsync(t => t.Put("billing/last-run", "March"), ct);
         // end
-        Assert.That((store.Get<int>("billing/sent"), invoices.Get(3)), Is.EqualTo((3, "sent")));
+        Assert.That((store.Local().Get<int>("billing/sent"), await invoices.GetAsync(3)), Is.EqualTo((3, "sent")));
     }
 
     [Test]
     public async Task The_next_candidate_leads_when_the_leader_resigns()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: election
         LoomElection election = new(store, "elections/scheduler");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,9 +7,11 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>Time limits, postponing, replacing, retries, expiry, and jobs by the thousand.</summary>
+[OnEachStore]
 internal sealed class JobControlTests
 {
     [Test]
+    [Needs(Need.Memory)]
     public async Task An_attempt_fails_at_its_own_time_limit_or_else_at_that_of_its_worker()
     {
         await using RunningQueue queue = new RunningQueue().Start(configure: options =>
@@ -35,6 +38,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_postponed_job_uses_no_attempt([Values(1, 600)] int minutes)
     {
         await using RunningQueue queue = new RunningQueue().Start();
@@ -53,6 +57,7 @@ internal sealed class JobControlTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_job_replaces_one_that_waits_or_is_done([Values(0, 1, 60)] int minutes)
     {
         await using RunningQueue queue = new();
@@ -75,6 +80,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void The_default_retries_outlast_a_day_and_differ()
     {
         JobWorkerOptions options = new();
@@ -92,6 +98,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_policy_decides_on_retries_a_hook_hears_of_the_death_and_the_dead_job_expires()
     {
         List<JobInfo> dead = [];
@@ -116,11 +123,12 @@ internal sealed class JobControlTests
         Assert.That(dead.Select(job => (job.Id, job.Attempts)), Is.EqualTo([("j", 2)]));
         Assert.That(await queue.Jobs.GetStatusAsync(), Is.EqualTo(new JobQueueStatus { Dead = 1 }));
         await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(1));
-        Assert.That(Keys(queue.Test.Store), Is.Empty);
+        Assert.That(Keys(queue.Test.Store.Local()), Is.Empty);
     }
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task Thousands_of_delayed_jobs_are_one_write_cost_the_worker_nothing_and_can_be_purged()
     {
         await using RunningQueue queue = new();
@@ -128,7 +136,7 @@ internal sealed class JobControlTests
         JobOptions later = Plain with { Delay = TimeSpan.FromDays(1) };
         IReadOnlyList<EnqueueResult> added = await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 2000), _ => later);
         Assert.That(
-            queue.Test.Store.Range(new(KeyRange.All)).KeyValues.Select(pair => pair.ModRevision).Distinct(),
+            queue.Test.Store.Local().Range(new(KeyRange.All)).KeyValues.Select(pair => pair.ModRevision).Distinct(),
             Has.Exactly(1).Items
         );
         await worker.NothingIsDueAsync(queue.Jobs);
@@ -139,7 +147,7 @@ internal sealed class JobControlTests
         JobContext running = await worker.NextAsync();
         Assert.That(await queue.Jobs.PurgeAsync(JobState.Waiting), Is.EqualTo(1999));
         Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo([added[7].Id]));
-        Assert.That(Keys(queue.Test.Store), Has.Length.EqualTo(1), "no timer of a purged job is left");
+        Assert.That(Keys(queue.Test.Store.Local()), Has.Length.EqualTo(1), "no timer of a purged job is left");
     }
 
     [Test]
@@ -150,11 +158,12 @@ internal sealed class JobControlTests
             await queue.Jobs.EnqueueManyAsync(["small", new string('x', 2_000_000)], _ => Plain)
         );
         Assert.That(refused!.Code, Is.EqualTo(LoomErrorCode.RequestTooLarge));
-        Assert.That(Keys(queue.Test.Store), Is.Empty);
+        Assert.That(Keys(queue.Test.Store.Local()), Is.Empty);
     }
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task Jobs_share_entries()
     {
         await using RunningQueue queue = new();
@@ -163,13 +172,14 @@ internal sealed class JobControlTests
             await queue.Jobs.EnqueuePlainAsync(i, new() { Delay = TimeSpan.FromHours(1) });
         }
 
-        long before = queue.Test.Store.Status.Revision.Number;
+        long before = queue.Test.Store.Local().Status.Revision.Number;
         await queue.Start(configure: options => options.MaxConcurrency = 50).Test.RunJobsAsync(TimeSpan.FromHours(1));
         Assert.That(queue.Begun, Has.Length.EqualTo(200).And.Unique);
-        Assert.That(queue.Test.Store.Status.Revision.Number - before, Is.LessThan(3 * 200));
+        Assert.That(queue.Test.Store.Local().Status.Revision.Number - before, Is.LessThan(3 * 200));
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task The_handler_runs_in_the_trace_of_the_enqueue()
     {
         using Activity request = new Activity("request").Start();

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -7,9 +7,11 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>What a job remembers of its attempts, and what follows its death.</summary>
+[OnEachStore]
 internal sealed class JobFailureTests
 {
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_keeps_the_first_lines_of_its_last_ten_failures()
     {
         await using RunningQueue queue = new RunningQueue().Start(1, options =>
@@ -42,16 +44,17 @@ internal sealed class JobFailureTests
         Assert.That(job.Failures[^1].Error, Has.Length.EqualTo(200));
         Assert.That(job, Is.EqualTo(await queue.Jobs.InfoAsync("j")).And.Not.EqualTo(job with { Failures = [] }));
         Assert.That(
-            JobRecord.Read(queue.Test.Store.Get(queue.Jobs.Keys.Done["j"])!.Value).ToInfo("q", "j").Failures,
+            JobRecord.Read(queue.Test.Store.Local().Get(queue.Jobs.Keys.Done["j"])!.Value).ToInfo("q", "j").Failures,
             Is.EqualTo(job.Failures),
             "the store holds no more than the caller sees"
         );
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task An_attempt_that_was_lost_with_its_worker_is_a_failure_and_a_postponed_one_is_none()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(new() { Id = "j" });
         await using (ManualWorker first = jobs.OpenManualWorker(new() { Name = "first" }))
@@ -78,6 +81,7 @@ internal sealed class JobFailureTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Failures_that_cannot_be_read_are_none() =>
         Assert.That(
             new JobRecord { Failures = B("[1") }
@@ -89,7 +93,7 @@ internal sealed class JobFailureTests
     [Test]
     public async Task A_hook_that_hangs_holds_up_no_claim_and_ends_before_its_worker()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(new() { Id = "lost", MaxAttempts = 1 });
         await using (ManualWorker dying = jobs.OpenManualWorker())
@@ -118,9 +122,10 @@ internal sealed class JobFailureTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_behind_one_that_waits_for_its_next_attempt_does_not_make_its_queue_stalled()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueueManyAsync([1, 2], _ => Plain with { OrderKey = "ann" });
         await using (
@@ -131,12 +136,16 @@ internal sealed class JobFailureTests
         }
 
         await test.AdvanceAsync(TimeSpan.FromHours(1));
-        Assert.That((await QueueSurvey.OfAsync(test.Store, jobs, default)).StalledSeconds, Is.Zero);
+        Assert.That((await QueueSurvey.OfAsync(test.Store.Local(), jobs, default)).StalledSeconds, Is.Zero);
         await test.AdvanceAsync(TimeSpan.FromHours(2));
-        Assert.That((await QueueSurvey.OfAsync(test.Store, jobs, default)).StalledSeconds, Is.GreaterThan(3000));
+        Assert.That(
+            (await QueueSurvey.OfAsync(test.Store.Local(), jobs, default)).StalledSeconds,
+            Is.GreaterThan(3000)
+        );
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task All_dead_jobs_are_retried_with_their_children_and_no_other()
     {
         await using RunningQueue queue = new RunningQueue().Start();

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -5,6 +6,8 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>J3: a living worker keeps the place of a job until its handler has returned.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobHangTests
 {
     [Test]

@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -9,13 +9,15 @@ namespace Loom.Jobs.Tests;
 /// J6, J7: callers change a few jobs at random while workers fire their timers. The user may write only the queue's
 /// keys, the ids are long, and the history is compacted. In the end, every job must end and leave no key.
 /// </summary>
+[OnEachStore]
 internal sealed class JobKeyReuseTests
 {
     [TestCase(5, Category = Tier.Slow)]
     [TestCase(4, Category = Tier.Full)]
+    [Needs(Need.Memory)]
     public async Task Every_job_ends_and_leaves_nothing_whatever_takes_its_key(int seed)
     {
-        await using LoomTestStore test = new(new LoomOptions { PasswordCost = 4 });
+        await using SuiteStore test = new(new LoomOptions { PasswordCost = 4 });
         JobQueue jobs = new(await UserOfQueueAsync(test.Store), "q");
         using CancellationTokenSource stop = new();
         JobWorkerOptions options = new()
@@ -33,12 +35,12 @@ internal sealed class JobKeyReuseTests
         }
 
         await test.RunJobsAsync(TimeSpan.FromHours(1));
-        Assert.That(Keys(test.Store).Select(key => key.Replace("語", "", StringComparison.Ordinal)), Is.Empty);
+        Assert.That(Keys(test.Store.Local()).Select(key => key.Replace("語", "", StringComparison.Ordinal)), Is.Empty);
         await stop.CancelAsync();
         await Task.WhenAll(runners).WaitAsync(Limit);
     }
 
-    private static Task ChangeAsync(LoomTestStore test, JobQueue jobs, Random random)
+    private static Task ChangeAsync(SuiteStore test, JobQueue jobs, Random random)
     {
         string key = new string('語', 480) + random.Next(3);
         string any = random.Next(3) == 0 ? key + "/:b" : key;
@@ -71,11 +73,11 @@ internal sealed class JobKeyReuseTests
     }
 
     /// <summary>It writes first, because the store refuses to compact one revision twice.</summary>
-    private static async Task CompactAsync(LoomStore store)
+    private static async Task CompactAsync(ILoomStore store)
     {
         await store.PutAsync("other", 1);
         await store.DeleteAsync("other");
-        await store.Maintenance.CompactAsync(store.Status.Revision);
+        await store.Local().Maintenance.CompactAsync(store.Local().Status.Revision);
     }
 
     private static async Task WorkflowAsync(WorkflowContext job, Plan plan)
@@ -108,7 +110,7 @@ internal sealed class JobKeyReuseTests
         }
     }
 
-    private static async Task<ILoomStore> UserOfQueueAsync(LoomStore store)
+    private static async Task<ILoomStore> UserOfQueueAsync(ILoomStore store)
     {
         await store.Auth.AddRoleAsync("q");
         await store.Auth.GrantPermissionAsync("q", new(PermissionKind.ReadWrite, KeyRange.Prefix("loom/jobs/q/")));

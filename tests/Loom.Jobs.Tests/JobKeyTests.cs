@@ -1,4 +1,5 @@
 using Loom.Core.Tests.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,12 +7,14 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>An enqueue whose key is taken is never dropped in silence, and takes nothing back.</summary>
+[OnEachStore]
 internal sealed class JobKeyTests
 {
     private static readonly JobOptions Keyed = Plain with { Id = "doc" };
     private static readonly JobOptions Replacing = Keyed with { ReplaceExisting = true };
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task To_replace_a_running_job_runs_it_once_more_with_the_last_payload(
         [Values] bool isInTransaction,
         [Values("completes", "fails", "dies", "is lost")] string first
@@ -64,11 +67,11 @@ internal sealed class JobKeyTests
             });
 
         Assert.That(() => CommitAsync(Keyed), Shop.Refused(LoomErrorCode.JobAlreadyExists));
-        Assert.That(queue.Test.Store.Get("order"), Is.Null);
+        Assert.That(queue.Test.Store.Local().Get("order"), Is.Null);
 
         JobDetails? before = await queue.Jobs.GetAsync("doc");
         await CommitAsync(Keyed with { SkipIfExists = true });
-        Assert.That(queue.Test.Store.Get<int>("order"), Is.EqualTo(2));
+        Assert.That(queue.Test.Store.Local().Get<int>("order"), Is.EqualTo(2));
         Assert.That(await queue.Jobs.GetAsync("doc"), Is.EqualTo(before));
     }
 
@@ -86,7 +89,7 @@ internal sealed class JobKeyTests
                 }),
             Shop.Refused(LoomErrorCode.JobAlreadyExists)
         );
-        Assert.That(queue.Test.Store.Get("order"), Is.Null);
+        Assert.That(queue.Test.Store.Local().Get("order"), Is.Null);
     }
 
     [Test]
@@ -102,7 +105,7 @@ internal sealed class JobKeyTests
                 }),
             Shop.Refused(LoomErrorCode.JobAlreadyExists)
         );
-        Assert.That(Keys(queue.Test.Store), Is.Empty);
+        Assert.That(Keys(queue.Test.Store.Local()), Is.Empty);
     }
 
     [Test]
@@ -133,6 +136,7 @@ internal sealed class JobKeyTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_large_payload_follows_its_job_through_replace_and_retry_and_leaves_no_key(
         [Values(JobState.Done, JobState.Dead, JobState.Cancelled)] JobState end
     )
@@ -150,7 +154,7 @@ internal sealed class JobKeyTests
         await ReplaceAsync('c');
         await ReplaceAsync('d');
         await first.CompleteAsync();
-        Assert.That(Keys(queue.Test.Store), Has.Length.EqualTo(2), "one job and its payload");
+        Assert.That(Keys(queue.Test.Store.Local()), Has.Length.EqualTo(2), "one job and its payload");
 
         await (await worker.NextAsync()).FailAsync("no", retry: false);
         Assert.That((await queue.Jobs.GetAsync("doc"))!.GetPayload<string>(), Is.EqualTo(Large('d')));
@@ -178,7 +182,7 @@ internal sealed class JobKeyTests
         );
         Assert.That((await queue.Jobs.InfoAsync("doc")).State, Is.EqualTo(end));
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(2));
-        Assert.That(Keys(queue.Test.Store), Is.Empty);
+        Assert.That(Keys(queue.Test.Store.Local()), Is.Empty);
     }
 
     private static async Task BringToAsync(JobState state, JobQueue jobs, ManualWorker worker)

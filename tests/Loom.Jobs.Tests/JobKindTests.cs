@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Serialization;
 using Loom.Store.Tests;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -12,6 +12,7 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>Hosts of two versions of an application: their handlers, middleware and schedules.</summary>
+[OnEachStore]
 internal sealed partial class JobKindTests
 {
     private ConcurrentQueue<string> calls = [];
@@ -20,9 +21,10 @@ internal sealed partial class JobKindTests
     public void Clear() => calls = [];
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_reaches_the_handler_of_its_kind_and_waits_for_a_host_that_has_one()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost old = await StartAsync(test, loom => loom.AddJobHandler<Creator>());
         JobQueue anyKind = new(test.Store, "default");
         await old.Services.GetRequiredService<JobQueue>().EnqueueAsync(new CreateVm("a"));
@@ -41,9 +43,10 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task One_line_gives_queues_to_a_host_that_only_enqueues([Values] bool hasTheLine)
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, loom =>
         {
             if (hasTheLine)
@@ -58,9 +61,10 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task An_injected_queue_refuses_a_kind_that_its_host_does_not_know()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Creator>("vms"));
         JobQueue vms = host.Services.GetRequiredKeyedService<JobQueue>("vms");
 
@@ -72,7 +76,7 @@ internal sealed partial class JobKindTests
                 .And.Message.Contains("'vm.delete'")
         );
         Assert.That(() => vms.EnqueueManyAsync([new DeleteVm("a")]), Throws.ArgumentException);
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
 
         // A host that only produces knows no kinds.
         await host.Services.GetRequiredKeyedService<JobQueue>("other").EnqueueAsync(new DeleteVm("a"));
@@ -80,9 +84,10 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task An_injected_queue_refuses_a_kind_that_its_host_handles_in_another_queue()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, loom =>
             loom.AddJobHandler<Creator>("vms").AddJobHandler<Both>("all")
         );
@@ -91,7 +96,7 @@ internal sealed partial class JobKindTests
             () => host.Services.GetRequiredService<JobQueue>().EnqueueAsync(new CreateVm("a")),
             Throws.ArgumentException.With.Message.Contain("[FromKeyedServices(\"vms\")]")
         );
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
 
         await host.Services.GetRequiredKeyedService<JobQueue>("all").EnqueueAsync(new CreateVm("a"));
         await host.StopAsync();
@@ -99,9 +104,10 @@ internal sealed partial class JobKindTests
 
     [TestCase("vms", "no handler in the queue vms for the kind 'vm.delete'")]
     [TestCase("default", "handles the kind 'vm.delete' in the queue cleanup")]
+    [Needs(Need.Memory)]
     public async Task A_host_does_not_start_with_a_schedule_whose_kind_it_would_refuse(string queue, string why)
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         Assert.That(
             () =>
                 StartAsync(test, loom =>
@@ -113,13 +119,14 @@ internal sealed partial class JobKindTests
                 .ArgumentException.With.Message.Contain(why)
                 .And.Message.Contain("add the schedule s on those servers")
         );
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_handler_calls_a_child_of_an_unknown_kind_only_if_it_names_the_queue()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Planner>());
         JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
         await jobs.EnqueueAsync(new CreateVm("checked"), new() { Id = "a", MaxAttempts = 1 });
@@ -135,9 +142,10 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_schedule_writes_its_payload_with_the_JSON_options_of_its_store()
     {
-        await using LoomTestStore test = new(new LoomOptions { JsonOptions = Json.Default.Options });
+        await using SuiteStore test = new(new LoomOptions { JsonOptions = Json.Default.Options });
         using IHost host = await StartAsync(test, loom =>
             loom.AddJobSchedule("q", "host", "@daily", new CreateVm("a"))
                 .Services.Configure<LoomOptions>(options => options.JsonOptions = Json.Default.Options)
@@ -166,6 +174,7 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Two_handlers_for_one_kind_are_refused() =>
         Assert.That(
             () => new ServiceCollection().AddLoom().AddJobHandler<Creator>().AddJobHandler<Both>(),
@@ -173,9 +182,10 @@ internal sealed partial class JobKindTests
         );
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Middleware_runs_around_the_handler_and_hears_of_a_death()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, loom =>
             loom.AddJobHandler<Creator>().AddJobMiddleware<Outer>().AddJobMiddleware<Failing>()
         );
@@ -188,6 +198,7 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task An_old_server_that_restarts_does_not_put_its_schedule_back()
     {
         await using RunningQueue queue = new();
@@ -214,11 +225,11 @@ internal sealed partial class JobKindTests
         }
     }
 
-    private async Task<IHost> StartAsync(LoomTestStore test, Action<LoomBuilder> add)
+    private async Task<IHost> StartAsync(SuiteStore test, Action<LoomBuilder> add)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         add(builder.Services.AddLoom());
-        builder.Services.AddSingleton(calls).UseLoomTestStore(test);
+        builder.Services.AddSingleton(calls).UseSuiteStore(test);
         IHost host = builder.Build();
         await host.StartAsync();
         return host;

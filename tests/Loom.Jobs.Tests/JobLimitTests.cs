@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -5,6 +6,8 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>J8: limits and pauses hold over all workers.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobLimitTests
 {
     [Test]
@@ -106,6 +109,7 @@ internal sealed class JobLimitTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task The_store_refuses_the_claim_of_a_worker_that_has_not_heard_of_a_pause_or_a_limit(
         [Values] bool pauses
     )

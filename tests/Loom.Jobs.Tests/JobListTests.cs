@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,9 +6,11 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>What an operator sees of a queue, and changes in bulk.</summary>
+[OnEachStore]
 internal sealed class JobListTests
 {
     [Test]
+    [Needs(Need.Memory)]
     public async Task The_counts_are_those_of_the_lists()
     {
         await using RunningQueue queue = new RunningQueue().Start();
@@ -131,6 +133,7 @@ internal sealed class JobListTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_cancel_a_retry_and_a_purge_in_bulk_change_the_jobs_that_match_and_count_them()
     {
         await using RunningQueue queue = new RunningQueue().Start();
@@ -153,15 +156,16 @@ internal sealed class JobListTests
         await queue.Test.RunJobsAsync();
         Assert.That(await queue.Jobs.GetStatusAsync(), Is.EqualTo(new JobQueueStatus { Done = 1200 }));
         Assert.That(await queue.Jobs.PurgeAsync(JobState.Done), Is.EqualTo(1200));
-        Assert.That(Keys(queue.Test.Store), Is.Empty);
+        Assert.That(Keys(queue.Test.Store.Local()), Is.Empty);
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Each_worker_of_one_machine_is_listed_until_it_stops_or_its_lease_ends()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
-        LoomTestProcess doomed = test.StartProcess();
+        SuiteProcess doomed = test.StartProcess();
         await using ManualWorker first = jobs.OpenManualWorker(new() { Name = "web", Kinds = ["plain", "mail"] }),
             second = new JobQueue(doomed.Store, "q").OpenManualWorker(new() { Name = "web" });
 

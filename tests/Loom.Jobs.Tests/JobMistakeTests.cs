@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,11 +6,13 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>Calls that compile, and must not do something else in silence.</summary>
+[OnEachStore]
 internal sealed class JobMistakeTests
 {
     private static readonly Mail ToAnn = new("ann@example.com");
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_child_with_options_keeps_those_of_its_parent_that_it_does_not_set()
     {
         await using RunningQueue queue = new RunningQueue().Start();
@@ -44,7 +46,7 @@ internal sealed class JobMistakeTests
     [Test]
     public async Task Text_bytes_and_a_pair_with_options_are_refused_without_a_kind()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         Func<Task>[] calls =
         [
@@ -59,13 +61,13 @@ internal sealed class JobMistakeTests
             Assert.That(() => call(), Throws.ArgumentException.With.Message.Contain("needs a kind"));
         }
 
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
     }
 
     [Test]
     public async Task A_dead_job_has_a_payload_and_no_result_and_a_done_one_has_no_payload()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
         await jobs.EnqueueAsync(ToAnn, new() { Id = "j" });
@@ -88,6 +90,7 @@ internal sealed class JobMistakeTests
 
     [TestCase("0 9 1-7 * 1")]
     [TestCase("0 0 9 13 * FRI")]
+    [Needs(Need.OwnStore)]
     public void A_day_of_the_month_with_a_day_of_the_week_is_refused(string cron) =>
         Assert.That(
             () => Timetable.Checked("s", cron, default, new() { Kind = "k" }, DateTimeOffset.UnixEpoch),
@@ -97,6 +100,7 @@ internal sealed class JobMistakeTests
     [TestCase("0 9 * * MON#1", 5)]
     [TestCase("0 0 9 ? 1 TUE", 6)]
     [TestCase("0 9 7 1 *", 7)]
+    [Needs(Need.OwnStore)]
     public void One_kind_of_day_is_taken(string cron, int day) =>
         Assert.That(
             Timetable.Checked("s", cron, default, new() { Kind = "k" }, DateTimeOffset.UnixEpoch).NextRunAt,
@@ -104,6 +108,7 @@ internal sealed class JobMistakeTests
         );
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_stored_schedule_with_both_days_goes_on()
     {
         JobSchedule stored = new()
@@ -121,7 +126,7 @@ internal sealed class JobMistakeTests
     [Category(Tier.Slow)]
     public async Task As_many_jobs_fit_as_the_pages_say_and_more_jobs_are_refused_with_advice()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "exports");
         foreach (int count in (int[])[9000, 20_000])
         {

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -5,6 +6,8 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>J8: the jobs of an order key run in the order of their enqueues.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobOrderTests
 {
     /// <summary>They fall, so the order of the store's keys is the wrong one.</summary>

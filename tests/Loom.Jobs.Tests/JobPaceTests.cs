@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,6 +7,8 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>How fast jobs begin, and how long they may take.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobPaceTests
 {
     [Test]

@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,12 +6,13 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>The life of a job on one store, by a clock that the test moves.</summary>
+[OnEachStore]
 internal sealed class JobQueueTests
 {
     [Test]
     public async Task A_job_and_its_data_appear_together_or_not_at_all()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "mail");
         foreach (string attempt in (string[])["first", "second"])
         {
@@ -39,9 +40,10 @@ internal sealed class JobQueueTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_key_is_unique_while_the_job_waits_runs_and_is_remembered_and_then_nothing_is_left()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "mail");
         JobOptions once = new() { Id = "order/7" };
         await using ManualWorker worker = jobs.OpenManualWorker(new() { DoneRetention = TimeSpan.FromMinutes(1) });
@@ -57,16 +59,17 @@ internal sealed class JobQueueTests
         await jobs.EnqueuePlainAsync(B("four"), once);
         Assert.That((await jobs.InfoAsync("order/7")).State, Is.EqualTo(JobState.Done));
         await test.AdvanceAsync(TimeSpan.FromSeconds(9));
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
         await jobs.EnqueuePlainAsync(B("five"), once);
         JobContext again = await worker.NextAsync();
         Assert.That((S(again.Payload), again.Progress.Length, again.Info.Attempts), Is.EqualTo(("five", 0, 1)));
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Jobs_run_by_priority_then_by_age_and_none_before_its_time()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(
             new()
@@ -94,9 +97,10 @@ internal sealed class JobQueueTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_failing_job_waits_longer_each_time_is_put_aside_and_can_be_retried_from_its_progress()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(new() { MaxRetryDelay = TimeSpan.FromSeconds(3) });
         string id = (await jobs.EnqueuePlainAsync(B("p"), new() { MaxAttempts = 4 })).Id;
@@ -127,13 +131,13 @@ internal sealed class JobQueueTests
         Assert.That(await jobs.RemoveAsync(id), Is.False, "it runs");
         await revived.FailAsync("hopeless", retry: false);
         Assert.That(await jobs.RemoveAsync(id));
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
     }
 
     [Test]
     public async Task Cancelling_a_running_job_tells_its_worker_and_refuses_its_completion()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
         string id = (await jobs.EnqueuePlainAsync()).Id;
@@ -144,7 +148,7 @@ internal sealed class JobQueueTests
             async () => await job.CompleteAsync(t => t.Put(B("result"), B("x"))),
             Throws.TypeOf<FenceLostException>()
         );
-        Assert.That(test.Store.Get(B("result")), Is.Null);
+        Assert.That(test.Store.Local().Get(B("result")), Is.Null);
         await job.Held.DisposeAsync();
         Assert.That(async () => await job.Fenced.PutAsync("late", 1), Throws.TypeOf<FenceLostException>());
         Assert.That((await jobs.InfoAsync(id)).State, Is.EqualTo(JobState.Cancelled));
@@ -155,7 +159,7 @@ internal sealed class JobQueueTests
     [Test]
     public async Task A_transaction_that_throws_leaves_the_job_with_its_worker()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
         string id = (await jobs.EnqueuePlainAsync()).Id;
@@ -165,7 +169,7 @@ internal sealed class JobQueueTests
         Assert.That((job.Progress.Length, (await jobs.InfoAsync(id)).State), Is.EqualTo((0, JobState.Running)));
 
         await job.CompleteAsync(t => t.Put("a", 1));
-        Assert.That(test.Store.Get<int>("a"), Is.EqualTo(1));
+        Assert.That(test.Store.Local().Get<int>("a"), Is.EqualTo(1));
         Assert.That(async () => await job.FailAsync("late"), Throws.InvalidOperationException);
         await worker.NothingIsDueAsync(jobs);
         Assert.That(
@@ -179,7 +183,7 @@ internal sealed class JobQueueTests
     [Category(Tier.Slow)]
     public async Task A_list_has_every_job_once_with_its_state_over_several_pages_and_queues_are_apart()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await new JobQueue(test.Store, "q-2").EnqueuePlainAsync();
         await test.Store.PutAsync(B("loom/jobs/stray"), default);
@@ -201,11 +205,12 @@ internal sealed class JobQueueTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_record_that_another_program_wrote_is_put_aside_and_stops_no_worker(
         [Values("", "null", "[1]", "{\"state\":\"sleeping\"}")] string value
     )
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await test.Store.PutAsync(jobs.Keys.Ready["x"], B(value));
         await test.Store.PutAsync(B("loom/jobs/q/live/schedule/x"), B(value));
@@ -221,7 +226,7 @@ internal sealed class JobQueueTests
     [Test]
     public async Task Bad_input_is_refused_and_writes_nothing()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         Assert.That(() => new JobQueue(test.Store, "a/b"), Throws.ArgumentException);
         Assert.That(() => jobs.OpenManualWorker(new() { MaxConcurrency = 0 }), Throws.InstanceOf<ArgumentException>());
@@ -257,6 +262,6 @@ internal sealed class JobQueueTests
             async () => await jobs.ScheduleAsync("s", "@daily", new Tick(), new() { TimeZone = "Mars/Olympus" }),
             Throws.ArgumentException.With.Property(nameof(ArgumentException.ParamName)).EqualTo("zone")
         );
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
     }
 }

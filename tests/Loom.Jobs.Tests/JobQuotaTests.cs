@@ -1,5 +1,5 @@
 using Loom.Jobs.Tests.Steps;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -7,13 +7,15 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>A full store empties by itself. The clock stands still, so no history is old enough to be dropped for its age.</summary>
+[OnEachStore]
 internal sealed class JobQuotaTests
 {
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_backlog_at_the_quota_drains([Values(200, 4000)] int payloadBytes)
     {
-        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        await using SuiteStore test = new(new LoomOptions { QuotaBytes = 300_000 });
         JobQueue jobs = new(test.Store, "q");
         JobQueue next = new(test.Store, "next");
         int count = await FillAsync(async i =>
@@ -35,6 +37,7 @@ internal sealed class JobQuotaTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_backlog_of_parked_jobs_at_the_quota_drains_with_their_steps([Values(0, 1, 5)] int steps)
     {
         await using RunningQueue queue = new(new LoomOptions { QuotaBytes = 300_000 });
@@ -64,6 +67,7 @@ internal sealed class JobQuotaTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Steps_leave_a_reserve_in_which_other_jobs_run_and_their_own_job_is_undone()
     {
         await using StepQueue queue = new(options: new LoomOptions { QuotaBytes = 300_000 });
@@ -95,10 +99,11 @@ internal sealed class JobQuotaTests
             ((await queue.RunAsync()).State, queue.Notes),
             Is.EqualTo((JobState.Cancelled, "first, plain, undo first"))
         );
-        Assert.That(queue.Test.Store.Status.Alarms, Is.Empty);
+        Assert.That(queue.Test.Store.Local().Status.Alarms, Is.Empty);
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Many_jobs_of_one_step_leave_the_reserve_too_and_run_no_step_twice()
     {
         await using StepQueue queue = new(options: new LoomOptions { QuotaBytes = 1_500_000 });
@@ -115,11 +120,12 @@ internal sealed class JobQuotaTests
         await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(2));
 
         Assert.That(queue.Notes.Split(", "), Is.Unique.And.Length.InRange(5, 25));
-        Assert.That(queue.Test.Store.Status.Alarms, Is.Empty);
+        Assert.That(queue.Test.Store.Local().Status.Alarms, Is.Empty);
     }
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_handler_that_runs_for_days_does_not_fill_a_test_store()
     {
         await using StepQueue queue = new();
@@ -139,9 +145,10 @@ internal sealed class JobQuotaTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Only_new_jobs_from_outside_of_a_job_leave_the_reserve_free()
     {
-        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        await using SuiteStore test = new(new LoomOptions { QuotaBytes = 300_000 });
         JobQueue jobs = test.Store.Jobs("q");
         JobQueue next = test.Store.Jobs("next");
         await jobs.EnqueuePlainAsync(new() { Id = "first" });
@@ -168,10 +175,11 @@ internal sealed class JobQuotaTests
         await job.HeartbeatAsync(1, t => next.Enqueue(t, 2, Plain));
         await job.CompleteAsync(t => next.Enqueue(t, 3, Plain));
         Assert.That(await next.IdsAsync(), Has.Length.EqualTo(3));
-        Assert.That(test.Store.Status.Alarms, Is.Empty);
+        Assert.That(test.Store.Local().Status.Alarms, Is.Empty);
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Jobs_expire_while_the_store_refuses_all_puts()
     {
         await using RunningQueue queue = new();
@@ -181,13 +189,14 @@ internal sealed class JobQuotaTests
         await queue.Jobs.EnqueuePlainAsync(1, new() { Id = "parked", Delay = TimeSpan.FromMinutes(5) });
         await queue.Jobs.EnqueuePlainAsync(2, new() { Id = "cancelled" });
         await queue.Jobs.CancelAsync("cancelled");
-        await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await queue.Test.Store.Local().Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(11));
         Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo((string[])["parked"]));
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_that_is_done_expires_with_its_steps_while_the_store_refuses_all_puts()
     {
         await using RunningQueue queue = new RunningQueue().Start(configure: options =>
@@ -196,35 +205,39 @@ internal sealed class JobQuotaTests
         queue.Handler = (job, _) => job.RunWorkflowAsync(flow => flow.StepAsync("only", _ => Task.FromResult(1)));
         await queue.Jobs.EnqueuePlainAsync();
         await queue.Test.RunJobsAsync();
-        await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await queue.Test.Store.Local().Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(3));
-        Assert.That(Keys(queue.Test.Store), Is.Empty);
+        Assert.That(Keys(queue.Test.Store.Local()), Is.Empty);
     }
 
     [Test]
     public async Task A_job_can_be_cancelled_while_the_store_refuses_all_puts()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(B("payload"), new() { Id = "k" });
-        await test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await test.Store.Local().Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
         Assert.That(await jobs.CancelAsync("k"));
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store.Local()), Is.Empty);
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Entries_that_have_ended_make_room_at_once([Values] bool wasRefused)
     {
-        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        await using SuiteStore test = new(new LoomOptions { QuotaBytes = 300_000 });
         async Task SetAsync(int i) =>
             await test.Store.PutAsync($"cache/{i}", new byte[10_000], TimeSpan.FromSeconds(5));
         await (wasRefused ? FillAsync(SetAsync) : Task.WhenAll(Enumerable.Range(0, 26).Select(SetAsync)));
         await test.AdvanceAsync(TimeSpan.FromSeconds(10));
 
         // The tasks look by the real clock, and take the alarm back.
-        await Wait.UntilAsync(() => Task.FromResult(test.Store.Status.Alarms.Count == 0), "the alarm has ended");
+        await Wait.UntilAsync(
+            () => Task.FromResult(test.Store.Local().Status.Alarms.Count == 0),
+            "the alarm has ended"
+        );
         await test.Store.PutAsync("data", new byte[100_000]);
     }
 

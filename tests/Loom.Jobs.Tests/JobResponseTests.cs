@@ -1,5 +1,5 @@
 using Loom.Raft;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -10,11 +10,13 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>J2, J3: writes of a worker whose response is lost, or that the store refuses.</summary>
+[OnEachStore]
 internal sealed class JobResponseTests
 {
     private static readonly JobWorkerOptions Patient = new() { LeaseTimeToLive = TimeSpan.FromHours(1) };
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_claim_whose_answer_was_lost_is_found_and_run([Values] bool deduplicated)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -31,6 +33,7 @@ internal sealed class JobResponseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_completion_without_an_answer_is_applied_once_and_reported_as_done([Values] bool wasApplied)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -54,6 +57,7 @@ internal sealed class JobResponseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_completion_without_an_answer_is_not_reported_as_done_if_the_job_was_cancelled_instead()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -68,6 +72,7 @@ internal sealed class JobResponseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task The_first_completion_outlasts_a_refusal_of_the_lease_that_keeps_its_job()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -84,7 +89,7 @@ internal sealed class JobResponseTests
     [Test]
     public async Task A_worker_whose_leases_were_revoked_takes_new_ones()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         JobQueue jobs = new(store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
@@ -97,20 +102,21 @@ internal sealed class JobResponseTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_that_a_full_store_does_not_take_back_returns_when_there_is_space()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         string first = (await jobs.EnqueuePlainAsync()).Id;
         string second = (await jobs.EnqueuePlainAsync()).Id;
         JobContext given = await worker.NextAsync();
         JobContext kept = await worker.NextAsync();
-        await test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await test.Store.Local().Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
         await given.Held.DisposeAsync();
         await test.AdvanceAsync(TimeSpan.FromMinutes(1));
 
-        await test.Store.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await test.Store.Local().Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
         await test.AdvanceAsync(TimeSpan.FromSeconds(10));
         Assert.That(
             await jobs.InfoAsync(first),
@@ -122,6 +128,7 @@ internal sealed class JobResponseTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_claim_that_could_not_be_given_back_returns_later_and_the_other_jobs_of_its_worker_go_on()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -148,7 +155,7 @@ internal sealed class JobResponseTests
     [Test]
     public async Task An_unexpected_fault_of_a_worker_does_not_end_its_host()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         FailingOnce logs = new();
         using JobWorkerService service = new(
             new JobQueue(store, "q"),

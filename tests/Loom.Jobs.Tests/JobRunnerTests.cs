@@ -1,6 +1,7 @@
 using DotNext.Threading;
 using Loom.Core.Tests.Records;
 using Loom.Raft;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
@@ -9,10 +10,12 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>A worker ends only for a reason, and never idles because of one.</summary>
+[OnEachStore]
 internal sealed class JobRunnerTests
 {
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_waiter_misses_no_change_that_races_with_its_wait()
     {
         // Each round has one change, which races with the start of the wait. No later change or timer hides its loss.
@@ -31,6 +34,7 @@ internal sealed class JobRunnerTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_handler_that_does_not_await_its_completion_does_not_end_the_worker()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -66,7 +70,7 @@ internal sealed class JobRunnerTests
     [Test]
     public async Task A_worker_that_cannot_follow_its_queue_any_more_says_so()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         int reads = 0;
         ILoomStore once = OtherProcess.Of(store, call =>
         {
@@ -83,7 +87,7 @@ internal sealed class JobRunnerTests
     [Test]
     public async Task An_error_may_be_cut_in_the_middle_of_a_character()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         JobQueue jobs = new(store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(new() { LeaseTimeToLive = TimeSpan.FromHours(1) });
         string id = (await jobs.EnqueuePlainAsync()).Id;

@@ -1,5 +1,6 @@
 using Loom.Core.Tests.Records;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -9,13 +10,15 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>The samples of docs/embed/jobs.md, compiled and run.</summary>
+[OnEachStore]
 internal sealed class JobSampleTests
 {
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_host_takes_over_an_export_at_its_second_page_and_runs_the_nightly_one()
     {
-        await using LoomTestStore test = new();
-        LoomStore store = test.Store;
+        await using SuiteStore test = new();
+        ILoomStore store = test.Store;
         CancellationToken ct = CancellationToken.None;
 
         JobQueue exports = store.Jobs("exports");
@@ -29,7 +32,7 @@ internal sealed class JobSampleTests
             ct
         );
 
-        LoomTestProcess victim = test.StartProcess();
+        SuiteProcess victim = test.StartProcess();
         await using ManualWorker doomed = new JobQueue(victim.Store, "exports").OpenManualWorker();
         await (await doomed.NextAsync()).HeartbeatAsync(1);
         victim.Kill();
@@ -42,7 +45,7 @@ internal sealed class JobSampleTests
         // sample: schedule
         loom.AddJobSchedule("exports", "nightly", "30 2 * * *", new Export("all", Pages: 1));
         // end
-        builder.Services.UseLoomTestStore(test);
+        builder.Services.UseSuiteStore(test);
         using IHost host = builder.Build();
         await host.StartAsync(ct);
         await exports.UntilAsync("request-7", JobState.Done);
@@ -52,18 +55,22 @@ internal sealed class JobSampleTests
         await host.StopAsync(ct);
 
         Assert.That(
-            Keys(store).Where(key => key.StartsWith("pages/request", StringComparison.Ordinal)),
+            Keys(store.Local()).Where(key => key.StartsWith("pages/request", StringComparison.Ordinal)),
             Is.EqualTo((string[])["pages/request-7/2", "pages/request-7/3"])
         );
-        Assert.That((store.Get<int>("exported/ann"), store.Get<int>("exported/all")), Is.EqualTo((1, 1)));
+        Assert.That(
+            (store.Local().Get<int>("exported/ann"), store.Local().Get<int>("exported/all")),
+            Is.EqualTo((1, 1))
+        );
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_host_runs_a_schedule_by_the_clock_of_a_test()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddLoom().AddJobHandler<Builder>().Services.UseLoomTestStore(test);
+        builder.Services.AddLoom().AddJobHandler<Builder>().Services.UseSuiteStore(test);
         using IHost host = builder.Build();
         await host.StartAsync();
         JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
@@ -78,6 +85,7 @@ internal sealed class JobSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_host_with_a_schedule_starts_without_a_quorum_and_stores_it_later()
     {
         await using LoomTestCluster cluster = new();
@@ -98,7 +106,7 @@ internal sealed class JobSampleTests
     [Test]
     public async Task A_completion_is_built_again_when_a_record_that_it_read_has_changed()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
         await jobs.EnqueueAsync(new Mail("ann"));
@@ -112,7 +120,7 @@ internal sealed class JobSampleTests
                 Shop.Outside(async () => await test.Store.PutAsync("count", 10));
             }
         });
-        Assert.That((builds, test.Store.Get<int>("count")), Is.EqualTo((2, 11)));
+        Assert.That((builds, test.Store.Local().Get<int>("count")), Is.EqualTo((2, 11)));
         Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
     }
 

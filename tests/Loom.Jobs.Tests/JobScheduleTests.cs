@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,6 +6,8 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>Recurring jobs. The test's clock begins on 1 January 2000, 00:00 UTC.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobScheduleTests
 {
     [Test]
@@ -62,7 +64,7 @@ internal sealed class JobScheduleTests
 
         await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         await queue.Test.AdvanceAsync(TimeSpan.FromHours(1));
-        IReadOnlyList<KeyValue> fired = queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All)).KeyValues;
+        IReadOnlyList<KeyValue> fired = queue.Test.Store.Local().Range(new(queue.Jobs.Keys.Ready.All)).KeyValues;
         Assert.That(fired.CountBy(job => job.CreateRevision).Select(entry => entry.Value), Is.EqualTo([100]));
     }
 
@@ -117,7 +119,7 @@ internal sealed class JobScheduleTests
     [Test]
     public async Task Three_workers_enqueue_each_time_once()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker one = jobs.OpenManualWorker(),
             two = jobs.OpenManualWorker(),
@@ -150,13 +152,13 @@ internal sealed class JobScheduleTests
         string hours
     )
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.ScheduleAsync("report", "@hourly", new Tick(), new() { CatchUp = catchUp });
         await test.AdvanceAsync(TimeSpan.FromHours(3.5));
-        Revision before = test.Store.Status.Revision;
+        Revision before = test.Store.Local().Status.Revision;
         await jobs.ScheduleAsync("report", "@hourly", new Tick(), new() { CatchUp = catchUp });
-        Assert.That(test.Store.Status.Revision, Is.EqualTo(before), "the same schedule writes nothing");
+        Assert.That(test.Store.Local().Status.Revision, Is.EqualTo(before), "the same schedule writes nothing");
 
         await using ManualWorker worker = jobs.OpenManualWorker();
         await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync())[0].NextRunAt.Hour == 4, "it has caught up");
@@ -169,7 +171,7 @@ internal sealed class JobScheduleTests
     [Test]
     public async Task A_changed_schedule_takes_its_new_time_but_keeps_one_that_is_overdue()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.ScheduleAsync("s", "0 5 * * *", new Tick());
         Assert.That((await jobs.ScheduleAsync("s", "0 1 * * *", new Tick())).NextRunAt.Hour, Is.EqualTo(1));
@@ -185,14 +187,14 @@ internal sealed class JobScheduleTests
             TestRun.Lack("tzdata is not installed");
         }
 
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.ScheduleAsync("a", "0 2 * * *", new Tick(), new() { TimeZone = "Europe/Berlin" });
         await jobs.ScheduleAsync("b", "0 2 * * *", new Tick(), new() { TimeZone = "Europe/Berlin" });
         byte[] key = B("loom/jobs/q/live/schedule/a");
         await test.Store.PutAsync(
             key,
-            B(S(test.Store.Get(key)!.Value).Replace("Berlin", "Atlantis", StringComparison.Ordinal))
+            B(S(test.Store.Local().Get(key)!.Value).Replace("Berlin", "Atlantis", StringComparison.Ordinal))
         );
         await test.AdvanceAsync(TimeSpan.FromHours(1));
         await using ManualWorker worker = jobs.OpenManualWorker();

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -9,6 +9,7 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>No job is lost to its key, to a planned stop, or to a job beside it that kills the process.</summary>
+[OnEachStore]
 internal sealed class JobSurvivalTests
 {
     private static readonly TimeSpan LeaseEnds = TimeSpan.FromSeconds(15);
@@ -19,7 +20,7 @@ internal sealed class JobSurvivalTests
         [Values] bool isInTransaction
     )
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         JobOptions keyed = Plain with { Id = "k", ReplaceExisting = true };
         await using ManualWorker worker = jobs.OpenManualWorker();
@@ -42,6 +43,7 @@ internal sealed class JobSurvivalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_enqueue_says_whether_it_has_added_a_job([Values] bool deduplicates)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -56,7 +58,7 @@ internal sealed class JobSurvivalTests
     [Test]
     public async Task A_stop_lets_a_handler_finish_and_begins_no_other_job()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         using CancellationTokenSource stop = new();
         await jobs.EnqueuePlainAsync(new() { Id = "first" });
@@ -78,14 +80,15 @@ internal sealed class JobSurvivalTests
 
     /// <summary>A client library wraps the cancellation; another service has stopped first; the handler never ends.</summary>
     [Test]
+    [Needs(Need.Memory)]
     public async Task No_attempt_counts_once_the_host_stops([Values("wraps", "fails early", "hangs")] string way)
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder
             .Services.AddLoom(_ => { })
             .AddJobHandler<Stubborn>("q", options => options.DrainTimeout = TimeSpan.Zero);
-        builder.Services.UseLoomTestStore(test);
+        builder.Services.UseSuiteStore(test);
         TaskCompletionSource began = new();
         builder.Services.AddSingleton(began);
         using IHost host = builder.Build();
@@ -111,9 +114,10 @@ internal sealed class JobSurvivalTests
 
     /// <summary>A supervisor starts a new process after each death. Neighbours end only in a process without the killer.</summary>
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_that_kills_its_process_waits_runs_alone_and_is_put_aside_without_its_neighbours()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         for (int i = 0; i < 6; i++)
         {
@@ -123,7 +127,7 @@ internal sealed class JobSurvivalTests
         List<int> victims = [];
         while ((await jobs.IdsAsync(JobState.Dead)).Length == 0)
         {
-            LoomTestProcess process = test.StartProcess();
+            SuiteProcess process = test.StartProcess();
             using CancellationTokenSource stop = new();
             ConcurrentDictionary<string, bool> running = [];
             async Task HandleAsync(JobContext job, CancellationToken token)
@@ -184,14 +188,15 @@ internal sealed class JobSurvivalTests
 
     /// <summary>The worker has a job that never ends, so it never becomes idle.</summary>
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_that_must_run_alone_holds_the_others_back_for_a_minute_only()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(new() { Id = "suspect" });
         for (int death = 0; death < 2; death++)
         {
-            LoomTestProcess victim = test.StartProcess();
+            SuiteProcess victim = test.StartProcess();
             await using ManualWorker doomed = new JobQueue(victim.Store, "q").OpenManualWorker();
             await doomed.NextAsync();
             victim.Kill();

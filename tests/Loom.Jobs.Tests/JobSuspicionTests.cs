@@ -1,4 +1,5 @@
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -6,12 +7,15 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>J4: only a job that may have ended its process runs alone.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobSuspicionTests
 {
     private static readonly TimeSpan Outage = TimeSpan.FromSeconds(10);
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task Two_outages_of_the_quorum_make_no_job_a_suspect([Values] bool savesProgress)
     {
         const int Count = 24;
@@ -68,6 +72,7 @@ internal sealed class JobSuspicionTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_worker_that_was_cut_off_and_is_back_does_not_count_against_its_job()
     {
         await using LoomTestCluster cluster = new();
@@ -160,10 +165,10 @@ internal sealed class JobSuspicionTests
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(1));
 
         await alone.HeartbeatAsync(1, t => t.Put("half", 1));
-        Revision progressed = queue.Test.Store.Get("half")!.ModRevision;
+        Revision progressed = queue.Test.Store.Local().Get("half")!.ModRevision;
         await queue.Jobs.UntilAsync("other", JobState.Done);
         Assert.That(
-            queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All) { Revision = progressed }).TotalCount,
+            queue.Test.Store.Local().Range(new(queue.Jobs.Keys.Ready.All) { Revision = progressed }).TotalCount,
             Is.EqualTo(1),
             "the other job has waited until then"
         );

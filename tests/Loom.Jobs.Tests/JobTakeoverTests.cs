@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.JobTesting;
@@ -7,14 +8,17 @@ using static Loom.TestSupport.JobTesting;
 namespace Loom.Jobs.Tests;
 
 /// <summary>Workers that die, pause or stop, and datacenters that die.</summary>
+[OnEachStore]
 internal sealed class JobTakeoverTests
 {
     private static readonly TimeSpan Promised = TimeSpan.FromSeconds(5);
 
     [Test]
+    [Needs(Need.Memory)]
+    [Category(Tier.Slow)]
     public async Task A_claim_never_ends_under_a_worker_that_is_alive()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
         await jobs.EnqueuePlainAsync();
@@ -27,11 +31,12 @@ internal sealed class JobTakeoverTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_worker_that_wakes_up_cannot_write_and_its_successor_goes_on_from_its_progress()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
-        LoomTestProcess sleeper = test.StartProcess();
+        SuiteProcess sleeper = test.StartProcess();
         await using ManualWorker old = new JobQueue(sleeper.Store, "q").OpenManualWorker();
         await jobs.EnqueuePlainAsync(B("p"));
         JobContext stale = await old.NextAsync();
@@ -44,13 +49,13 @@ internal sealed class JobTakeoverTests
         JobContext job = await next.NextAsync();
         Assert.That((S(job.Progress), job.Info.Attempts, job.Info.Takeovers), Is.EqualTo(("step 2", 2, 1)));
         Assert.That(job.FencingToken, Is.GreaterThan(stale.FencingToken));
-        Revision before = test.Store.Status.Revision;
+        Revision before = test.Store.Local().Status.Revision;
         Assert.That(async () => await stale.HeartbeatAsync(B("step 3")), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.Fenced.PutAsync(B("x"), default), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.FailAsync("no"), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.CompleteAsync(), Throws.TypeOf<FenceLostException>());
         await stale.Held.DisposeAsync();
-        Assert.That(test.Store.Status.Revision, Is.EqualTo(before));
+        Assert.That(test.Store.Local().Status.Revision, Is.EqualTo(before));
 
         await job.CompleteAsync();
         await next.DisposeAsync();
@@ -59,14 +64,15 @@ internal sealed class JobTakeoverTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_job_that_kills_its_workers_is_put_aside()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         string id = (await jobs.EnqueuePlainAsync(new() { MaxAttempts = 2 })).Id;
         for (int i = 0; i < 2; i++)
         {
-            LoomTestProcess victim = test.StartProcess();
+            SuiteProcess victim = test.StartProcess();
             await using ManualWorker doomed = new JobQueue(victim.Store, "q").OpenManualWorker(
                 new() { Name = $"w{i}" }
             );
@@ -85,7 +91,7 @@ internal sealed class JobTakeoverTests
     [Test]
     public async Task A_handler_completes_by_returning_fails_by_throwing_and_gives_its_job_back_when_it_is_stopped()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         using CancellationTokenSource stop = new();
         Task running = jobs.RunWorkerAsync(
@@ -121,7 +127,7 @@ internal sealed class JobTakeoverTests
     [Test]
     public async Task A_caller_that_waits_for_a_job_learns_that_the_worker_or_the_store_has_closed()
     {
-        LoomTestStore test = new();
+        SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         ManualWorker closed = jobs.OpenManualWorker();
         Task<JobContext> waiting = closed.NextAsync();
@@ -139,6 +145,7 @@ internal sealed class JobTakeoverTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task The_jobs_of_a_dead_datacenter_go_on_elsewhere_within_5_s_and_each_is_finished_once(
         [Values] bool itLeads
     )

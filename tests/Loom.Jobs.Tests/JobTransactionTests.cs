@@ -1,10 +1,12 @@
 using Loom.Raft;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Jobs.Tests;
 
 /// <summary>Goal: the user's transaction in a job's completion, heartbeat or step is applied whole and once, or is refused.</summary>
+[OnEachStore]
 internal sealed class JobTransactionTests
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
@@ -12,7 +14,7 @@ internal sealed class JobTransactionTests
     [Test]
     public async Task A_function_whose_task_would_not_be_awaited_is_refused_until_it_awaits()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         JobQueue jobs = store.Jobs("q");
         await jobs.EnqueuePlainAsync(1);
         await using ManualWorker worker = jobs.OpenManualWorker();
@@ -26,13 +28,14 @@ internal sealed class JobTransactionTests
         await Assert.ThatAsync(() => job.HeartbeatAsync(1, t => debit(t)), Throws.ArgumentException);
         await Assert.ThatAsync(() => job.CompleteAsync(t => debit(t)), Throws.ArgumentException);
         await Assert.ThatAsync(() => job.CompleteAsync(t => debit(t).ConfigureAwait(false)), Throws.ArgumentException);
-        Assert.That(store.Get("balance"), Is.Null);
+        Assert.That(store.Local().Get("balance"), Is.Null);
 
         await job.CompleteAsync(async t => await debit(t));
-        Assert.That(store.Get<int>("balance"), Is.EqualTo(-10));
+        Assert.That(store.Local().Get<int>("balance"), Is.EqualTo(-10));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_failed_grant_for_a_time_to_live_repeats_neither_a_step_nor_the_job([Values] bool isInStep)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

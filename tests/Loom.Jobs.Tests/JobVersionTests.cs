@@ -1,9 +1,12 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Jobs.Tests;
 
 /// <summary>J14: a worker reads a job whole, or leaves it to another version of the application.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class JobVersionTests
 {
     [Test]

@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -7,17 +7,19 @@ using NUnit.Framework;
 namespace Loom.Jobs.Tests;
 
 /// <summary>The samples of docs/embed/jobs.md that send a receipt, with what they print.</summary>
+[OnEachStore]
 internal sealed class ReceiptSampleTests
 {
     private const string Page = "docs/embed/jobs.md";
     private static readonly SampleConsole Console = new();
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_receipt_is_sent_in_its_third_attempt()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, new MailService(failures: 2));
-        LoomStore store = test.Store;
+        ILoomStore store = test.Store;
 
         Task sending = SendAsync();
         await Wait.UntilAsync(async () => await store.Jobs("mail").GetAsync("receipt-7") is not null, "it is enqueued");
@@ -42,8 +44,8 @@ internal sealed class ReceiptSampleTests
     [Test]
     public async Task An_order_and_its_receipt_are_stored_together_or_not_at_all()
     {
-        await using LoomTestStore test = new();
-        LoomStore store = test.Store;
+        await using SuiteStore test = new();
+        ILoomStore store = test.Store;
         JobQueue jobs = store.Jobs("mail");
 
         await OrderAsync();
@@ -51,7 +53,7 @@ internal sealed class ReceiptSampleTests
         LoomException? refusal = await Assert.CatchAsync<LoomException>(OrderAsync);
 
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.JobAlreadyExists));
-        Assert.That(store.Get("orders/8"), Is.Null);
+        Assert.That(store.Local().Get("orders/8"), Is.Null);
 
         async Task OrderAsync()
         {
@@ -66,9 +68,10 @@ internal sealed class ReceiptSampleTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_dead_receipt_is_listed_and_sent_by_a_retry()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, new MailService(failures: 2));
         JobQueue jobs = test.Store.Jobs("mail");
 
@@ -91,7 +94,7 @@ internal sealed class ReceiptSampleTests
         await host.StopAsync();
     }
 
-    private static async Task<IHost> StartAsync(LoomTestStore test, MailService mail)
+    private static async Task<IHost> StartAsync(SuiteStore test, MailService mail)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration["Loom:DataDirectory"] = "unused";
@@ -100,7 +103,7 @@ internal sealed class ReceiptSampleTests
         loom.AddJobHandler<ReceiptSender>("mail");
         // end
         builder.Services.AddSingleton(mail);
-        builder.Services.UseLoomTestStore(test);
+        builder.Services.UseSuiteStore(test);
         IHost host = builder.Build();
         await host.StartAsync();
         return host;

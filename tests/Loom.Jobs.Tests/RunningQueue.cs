@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Jobs.Tests;
 
-/// <summary>A queue in memory with runners whose handler a test sets. It notes each attempt that begins.</summary>
+/// <summary>A queue with runners whose handler a test sets. It notes each attempt that begins.</summary>
 internal sealed class RunningQueue : IAsyncDisposable
 {
     private readonly CancellationTokenSource stop = new();
@@ -13,11 +13,11 @@ internal sealed class RunningQueue : IAsyncDisposable
 
     public RunningQueue(LoomOptions? options = null)
     {
-        Test = new LoomTestStore(options);
+        Test = new SuiteStore(options);
         Jobs = new JobQueue(Test.Store, "q");
     }
 
-    public LoomTestStore Test { get; }
+    public SuiteStore Test { get; }
 
     public JobQueue Jobs { get; }
 
@@ -42,9 +42,9 @@ internal sealed class RunningQueue : IAsyncDisposable
     /// <summary>The ids of the jobs that ran, for each revision of the store. So a test sees every overlap.</summary>
     public IEnumerable<string[]> ClaimsAtEachRevision()
     {
-        for (long revision = Test.Store.Status.Revision.Number; revision > 0; revision--)
+        for (long revision = Test.Store.Local().Status.Revision.Number; revision > 0; revision--)
         {
-            RangeResult running = Test.Store.Range(new(Jobs.Keys.Running.All) { Revision = new(revision) });
+            RangeResult running = Test.Store.Local().Range(new(Jobs.Keys.Running.All) { Revision = new(revision) });
             yield return [.. running.KeyValues.Select(pair => Jobs.Keys.Running.IdOf(pair.Key)!)];
         }
     }

@@ -23,7 +23,7 @@ internal sealed class LoomBank : IBank
     {
         cursor = (await map.All().ToPageAsync(Workload.PageRecords)).NextCursor;
 
-        // In a live application another caller writes between two pages, so the cursor must name an older revision.
+        // In a live application another caller writes between two pages.
         await store.IncrementAsync("writes-between-pages", 1);
     }
 

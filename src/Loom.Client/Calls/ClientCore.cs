@@ -15,7 +15,7 @@ internal sealed class ClientCore : IAsyncDisposable
     public ClientCore(ClientSettings settings)
     {
         Settings = settings;
-        Time = new StoreTime(() => settings.Date);
+        Time = settings.TestTime ?? new StoreTime(() => settings.Date);
         Servers = new ServerChoice(settings);
         Runner = new CallRunner(settings, Servers);
         Writes = new SessionWrites(Runner);

@@ -34,6 +34,9 @@ internal sealed class ClientSettings(LoomClientOptions options)
     /// </summary>
     public bool IsForCommand { get; init; }
 
+    /// <summary>The clock of the test store that serves this client, or null outside of tests.</summary>
+    public TimeProvider? TestTime { get; init; }
+
     /// <summary>
     /// The date on which the cluster agrees, which the client learns from the responses to its pings (rule T6).
     /// </summary>

@@ -76,7 +76,7 @@ internal static class IndexErrors
     public static LoomException NotBuiltThen(MapIndexes map, IndexLayout index, Revision at) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' of the map '{map.Name}' was not built at revision {at}. Nothing was read. Begin the query again, without a revision or a cursor."
+            $"The index '{index.Name}' of the map '{map.Name}' was not built at revision {at}. Nothing was read. Begin the query again, without a revision."
         );
 
     public static LoomException OtherSelector(MapIndexes map, IndexLayout index) =>

@@ -20,7 +20,7 @@ public sealed record LoomPage<TKey, TValue> : ILoomResult
     /// <summary>The records, in the order of the query.</summary>
     public required IReadOnlyList<LoomRecord<TKey, TValue>> Items { get; init; }
 
-    /// <summary>The revision that was read. All pages that follow show the same one.</summary>
+    /// <summary>The revision that was read. The next page may show a newer one.</summary>
     public required Revision Revision { get; init; }
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace Loom;
 /// says less.
 /// </summary>
 /// <remarks>
-/// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call or the last page ends:
+/// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call ends:
 /// begin again. <see cref="LoomErrorCode.UnreadableRecord"/> names a record of another type, and
 /// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the
 /// index is new or has changed, and its build has not ended.
@@ -69,6 +69,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     /// <summary>
     /// Returns the same query at a fixed revision, so that several calls see the same state. A call waits until this
     /// replica has the revision. <see cref="ILoomStore.ReadBarrierAsync"/> returns the newest one.
+    /// Never take the revision from a visitor, who could then read records that were deleted or made private.
     /// </summary>
     public LoomQuery<TKey, TValue> AtRevision(Revision revision)
     {
@@ -96,9 +97,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         return null;
     }
 
-    /// <summary>Reads one page of records. All pages that follow from its cursor show the same revision.</summary>
+    /// <summary>Reads one page of records. A cursor is only a place, so each page has the present records.</summary>
     /// <remarks>
-    /// In a transaction, they all see the writes that were made before the first page, and no later ones. A cursor from
+    /// To read all pages from one state, pass the first page's revision to <see cref="AtRevision"/>.
+    /// In a transaction, all pages see the writes that were made before the first page, and no later ones. A cursor from
     /// outside of that transaction gives only the place: the page then has the present records, which the commit
     /// protects.
     /// </remarks>
@@ -121,12 +123,6 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         {
             PageCursor before = PageCursor.Parse(cursor, rest.Range, rest.IsDescending);
             rest = rest with { Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
-
-            // A commit protects only what was read at its own revision. Older values would be written over newer ones.
-            if (rest.Reader.Transaction is null)
-            {
-                rest = rest with { At = before.Revision };
-            }
         }
 
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
@@ -147,7 +143,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         bool hasMore = rest.Filter is null
             ? await run.HasNextAsync(cancellationToken).ConfigureAwait(false)
             : await run.NextAsync(cancellationToken).ConfigureAwait(false) is not null;
-        string? next = hasMore ? rest.Reader.Note(new PageCursor(run.Revision, rest.IsDescending, last).Write()) : null;
+        string? next = hasMore ? rest.Reader.Note(new PageCursor(rest.IsDescending, last).Write()) : null;
         return new(records, run.Revision, next);
     }
 

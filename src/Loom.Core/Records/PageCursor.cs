@@ -1,37 +1,24 @@
-using System.Buffers.Binary;
 using System.Buffers.Text;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// The content of a cursor, which says where a page ended: the revision that was read, the direction, and the last key.
-/// </summary>
-internal readonly record struct PageCursor(Revision Revision, bool IsDescending, ReadOnlyMemory<byte> Key)
+/// <summary>The content of a cursor, which says where a page ended: one byte for the direction, and the last key.</summary>
+/// <remarks>
+/// A cursor may come from a visitor of a web site, who can change it. So it holds no revision: with that, the visitor
+/// could read records that have since been deleted or made private.
+/// </remarks>
+internal readonly record struct PageCursor(bool IsDescending, ReadOnlyMemory<byte> Key)
 {
-    private const int KeyOffset = sizeof(long) + 1;
-
-    /// <summary>
-    /// Decodes a cursor, and checks that it belongs to this query. A cursor may come from an untrusted client, so it
-    /// must not lead out of the query's range.
-    /// </summary>
+    /// <summary>Decodes a cursor, and checks that it has the query's direction and lies in the query's range.</summary>
     public static PageCursor Parse(string cursor, KeyRange range, bool isDescending)
     {
         byte[] bytes = Base64Url.IsValid(cursor) ? Base64Url.DecodeFromChars(cursor) : [];
-        if (bytes.Length > KeyOffset)
+        if (bytes.Length > 1 && bytes[0] == DirectionOf(isDescending))
         {
-            PageCursor found = new(
-                new Revision(BinaryPrimitives.ReadInt64BigEndian(bytes)),
-                bytes[sizeof(long)] != 0,
-                bytes.AsMemory(KeyOffset)
-            );
-            if (
-                found.Revision.Number > 0
-                && found.IsDescending == isDescending
-                && found.Key.Span.SequenceCompareTo(range.Start.Span) >= 0
-                && found.Key.Span.SequenceCompareTo(range.End.Span) < 0
-            )
+            ReadOnlyMemory<byte> key = bytes.AsMemory(1);
+            if (key.Span.SequenceCompareTo(range.Start.Span) >= 0 && key.Span.SequenceCompareTo(range.End.Span) < 0)
             {
-                return found;
+                return new PageCursor(isDescending, key);
             }
         }
 
@@ -41,12 +28,7 @@ internal readonly record struct PageCursor(Revision Revision, bool IsDescending,
         );
     }
 
-    public string Write()
-    {
-        byte[] bytes = new byte[KeyOffset + Key.Length];
-        BinaryPrimitives.WriteInt64BigEndian(bytes, Revision.Number);
-        bytes[sizeof(long)] = IsDescending ? (byte)1 : (byte)0;
-        Key.CopyTo(bytes.AsMemory(KeyOffset));
-        return Base64Url.EncodeToString(bytes);
-    }
+    public string Write() => Base64Url.EncodeToString([DirectionOf(IsDescending), .. Key.Span]);
+
+    private static byte DirectionOf(bool isDescending) => isDescending ? (byte)1 : (byte)0;
 }

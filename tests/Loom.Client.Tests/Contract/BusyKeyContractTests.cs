@@ -1,9 +1,11 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: transactions that meet on a key commit in groups and take turns on each kind of store (X4, X5).</summary>
-internal sealed class BusyKeyContractTests(StoreRole kind) : ContractFixture(kind)
+[OnEachStore(QuickOnClient = true)]
+internal sealed class BusyKeyContractTests : ContractFixture
 {
     [TestCase(5)]
     [TestCase(200, Category = Tier.Slow)]

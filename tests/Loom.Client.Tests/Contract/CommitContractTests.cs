@@ -1,17 +1,13 @@
 using Loom.Jobs;
+using Loom.TestNodes;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: a transaction's function means the same on each kind of store, whether its reads wait or not.</summary>
 /// <remarks>An attribute here hides those of the base class, so they are repeated.</remarks>
-[TestFixture(StoreRole.TestStore)]
-[TestFixture(StoreRole.Voter)]
-[TestFixture(StoreRole.Observer)]
-[TestFixture(StoreRole.ClientOfFollower)]
-[TestFixture(StoreRole.ClientOfObserver)]
-[TestFixture(StoreRole.ClientWithLosses)]
-internal sealed class CommitContractTests(StoreRole kind) : ContractFixture(kind)
+[OnEachStore(QuickOnClient = true, WithLosses = true)]
+internal sealed class CommitContractTests : ContractFixture
 {
     private int Callers => Store is ILoomReplica ? 100 : 8;
 
@@ -35,8 +31,7 @@ internal sealed class CommitContractTests(StoreRole kind) : ContractFixture(kind
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "counts");
         LoomIndex<int, int, int> byCount = map.AddIndex("count", count => count);
         await map.PutAsync(0, 0);
-        ILoomStore other =
-            Store.Shared == SharedServers.Observer.Store.Shared || IsOnTestStore ? Store : SharedServers.Observer.Store;
+        ILoomStore other = Suite.OpenNeighbour();
 
         Revision[] revisions = await Task.WhenAll(
             Enumerable

@@ -1,62 +1,32 @@
 using Loom.Client.Tests.Support;
-using Loom.Testing;
+using Loom.TestNodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Loom.Client.Tests.Contract;
 
-/// <summary>The contract of <see cref="ILoomStore"/>: each test runs on each kind of store, and has its own keys.</summary>
-[TestFixture(StoreRole.TestStore)]
-[TestFixture(StoreRole.Voter)]
-[TestFixture(StoreRole.Observer)]
-[TestFixture(StoreRole.ClientOfFollower)]
-[TestFixture(StoreRole.ClientOfObserver)]
-internal abstract class ContractFixture(StoreRole kind)
+/// <summary>Opens a <see cref="SuiteStore"/> before each test, and has short forms for its keys.</summary>
+internal abstract class ContractFixture
 {
-    private IAsyncDisposable? owned;
-    private TestServer? server;
+    /// <summary>All keys of a test begin so.</summary>
+    protected const string Prefix = "contract/";
 
-    protected ILoomStore Store { get; private set; } = null!;
+    protected static KeyRange All => KeyRange.Prefix(Prefix);
 
-    /// <summary>All keys of the running test begin so.</summary>
-    protected string Prefix { get; private set; } = "";
+    protected SuiteStore Suite { get; private set; }
 
-    protected bool IsOnTestStore => kind == StoreRole.TestStore;
-
-    protected KeyRange All => KeyRange.Prefix(Prefix);
-
-    [OneTimeSetUp]
-    public void Open()
-    {
-        if (kind == StoreRole.TestStore)
-        {
-            LoomTestStore memory = new();
-            (owned, Store) = (memory, memory.Store);
-            return;
-        }
-
-        server = kind is StoreRole.Observer or StoreRole.ClientOfObserver
-            ? SharedServers.Observer
-            : SharedServers.Follower;
-        server.BeforeLoss = kind == StoreRole.ClientWithLosses ? () => Task.CompletedTask : null;
-        Store = kind is StoreRole.Voter or StoreRole.Observer ? server.Store : server.Connect();
-        owned = Store as LoomClient;
-    }
+    protected ILoomStore Store => Suite.Store;
 
     [SetUp]
-    public void TakeKeys() => Prefix = $"{Guid.NewGuid():N}/";
+    public void Open() => Suite = new SuiteStore();
 
-    [OneTimeTearDown]
-    public async Task CloseAsync()
-    {
-        server?.BeforeLoss = null;
-        await (owned?.DisposeAsync() ?? ValueTask.CompletedTask);
-    }
+    [TearDown]
+    public async Task CloseAsync() => await Suite.DisposeAsync();
 
-    protected byte[] Key(string name) => Steps.Bytes(Prefix + name);
+    protected static byte[] Key(string name) => Steps.Bytes(Prefix + name);
 
     /// <summary>As "name=value".</summary>
-    protected string Show(KeyValue? pair) =>
+    protected static string Show(KeyValue? pair) =>
         pair is null ? "none" : $"{Steps.Text(pair.Key)[Prefix.Length..]}={Steps.Text(pair.Value)}";
 
     protected async Task<string> ShowAllAsync(RangeQuery? query = null) =>

@@ -1,11 +1,13 @@
 using Loom.Store.Model;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: the store keeps indexes right, and takes large transactions, on each kind of store.</summary>
-internal sealed class IndexContractTests(StoreRole kind) : ContractFixture(kind)
+[OnEachStore(QuickOnClient = true)]
+internal sealed class IndexContractTests : ContractFixture
 {
     [Test]
     public async Task Entries_follow_each_writer_and_a_violation_names_its_index()

@@ -1,10 +1,12 @@
+using Loom.TestNodes;
 using static Loom.Client.Tests.Support.Steps;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: keys, transactions, watches and leases give the same results and errors on each kind of store.</summary>
-internal sealed class KeyContractTests(StoreRole kind) : ContractFixture(kind)
+[OnEachStore(QuickOnClient = true)]
+internal sealed class KeyContractTests : ContractFixture
 {
     [Test]
     public async Task A_put_is_read_back_at_once_with_each_consistency()

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Loom.Jobs;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
@@ -10,13 +11,8 @@ namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: what is built on the store works on each kind of store, also where each write is repeated.</summary>
 /// <remarks>An attribute here hides those of the base class, so they are repeated.</remarks>
-[TestFixture(StoreRole.TestStore)]
-[TestFixture(StoreRole.Voter)]
-[TestFixture(StoreRole.Observer)]
-[TestFixture(StoreRole.ClientOfFollower)]
-[TestFixture(StoreRole.ClientOfObserver)]
-[TestFixture(StoreRole.ClientWithLosses)]
-internal sealed class LayerContractTests(StoreRole kind) : ContractFixture(kind)
+[OnEachStore(QuickOnClient = true, WithLosses = true)]
+internal sealed class LayerContractTests : ContractFixture
 {
     [Test]
     public async Task Concurrent_updates_of_a_record_lose_nothing()

@@ -1,9 +1,11 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: what a newcomer writes from habit does what it looks like, or is refused, on each kind of store.</summary>
-internal sealed class TransactionApiContractTests(StoreRole kind) : ContractFixture(kind)
+[OnEachStore(QuickOnClient = true)]
+internal sealed class TransactionApiContractTests : ContractFixture
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 

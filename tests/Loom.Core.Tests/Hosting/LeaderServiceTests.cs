@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Raft;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -11,6 +12,7 @@ namespace Loom.Core.Tests.Hosting;
 internal sealed class LeaderServiceTests
 {
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_service_runs_on_one_process_at_a_time_and_moves_when_its_host_stops()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -52,6 +54,7 @@ internal sealed class LeaderServiceTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_service_that_loses_its_leadership_is_stopped_and_one_that_fails_begins_again_after_a_pause()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -73,6 +76,7 @@ internal sealed class LeaderServiceTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task No_quorum_at_start_is_waited_out()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

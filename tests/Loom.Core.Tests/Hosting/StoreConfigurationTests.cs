@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Raft;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,6 +15,7 @@ internal sealed class StoreConfigurationTests
     private static readonly byte[] Binary = [0xFF, 0xFE, 0x00];
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Keys_are_read_and_every_change_is_taken_over_deletions_too()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -56,6 +58,7 @@ internal sealed class StoreConfigurationTests
 
     /// <summary>Its own replica: what it knows, also while nobody leads.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task No_quorum_is_needed_and_compactions_do_not_matter()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -78,6 +81,7 @@ internal sealed class StoreConfigurationTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_store_that_serves_nothing_is_an_error_or_if_wanted_an_empty_beginning()
     {
         LoomStore closed = ImmediateNode.OpenStore();
@@ -107,6 +111,7 @@ internal sealed class StoreConfigurationTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_value_that_is_no_text_is_named_at_the_load_and_keeps_its_last_value_later()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -146,6 +151,7 @@ internal sealed class StoreConfigurationTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_listener_that_throws_ends_nothing()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -168,6 +174,7 @@ internal sealed class StoreConfigurationTests
 
     /// <summary>Configuration knows no case: the last key in order counts, and when it goes the one before.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Keys_that_differ_in_case_are_one_and_the_separator_may_be_another()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -185,6 +192,7 @@ internal sealed class StoreConfigurationTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_hosts_configuration_has_the_keys_when_its_services_start_and_follows_them()
     {
         string directory = Path.Combine(Path.GetTempPath(), "loom-host-" + Guid.NewGuid().ToString("N"));
@@ -230,6 +238,7 @@ internal sealed class StoreConfigurationTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_host_starts_before_its_cluster_has_formed_and_is_ready_when_its_keys_are_there()
     {
         using ClusterLayout layout = new(["a", "b"]);

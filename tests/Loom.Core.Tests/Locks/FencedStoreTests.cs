@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.LowLevel.Conditions;
@@ -7,6 +8,7 @@ namespace Loom.Core.Tests.Locks;
 /// <summary>
 /// Transactions under a fence answer as without it while it stands, and change nothing when it has fallen.
 /// </summary>
+[OnEachStore]
 internal sealed class FencedStoreTests
 {
     private static readonly byte[] A = "a"u8.ToArray();
@@ -14,6 +16,7 @@ internal sealed class FencedStoreTests
     private static readonly byte[] LockEntry = "jobs/1"u8.ToArray();
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_failure_branch_that_may_have_written_is_never_reported_as_not_applied()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -33,13 +36,15 @@ internal sealed class FencedStoreTests
     /// them, every response compared; then the same ones with the fence down.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_transaction_under_a_fence_that_stands_answers_as_without_and_one_whose_fence_fell_changes_nothing(
         [Values(1, 2, 3, 4)] int seed
     )
     {
         Random random = new(seed);
-        await using LoomStore plain = ImmediateNode.OpenStore();
-        await using LoomStore guarded = ImmediateNode.OpenStore();
+        ILoomStore plain = SuiteStore.Open();
+        ILoomStore guarded = SuiteStore.Open();
         await plain.PutAsync(LockEntry, default);
         FencedStore fenced = new(guarded, new FencingToken(0, await guarded.PutAsync(LockEntry, default), LockEntry));
         for (int i = 0; i < 150; i++)
@@ -53,10 +58,10 @@ internal sealed class FencedStoreTests
             );
         }
 
-        Assert.That(guarded.Status.Revision, Is.EqualTo(plain.Status.Revision));
+        Assert.That(guarded.Local().Status.Revision, Is.EqualTo(plain.Local().Status.Revision));
         await guarded.DeleteAsync(KeyRange.Single(LockEntry));
         await guarded.PutAsync(LockEntry, default);
-        Revision last = guarded.Status.Revision;
+        Revision last = guarded.Local().Status.Revision;
         for (int i = 0; i < 150; i++)
         {
             Transaction transaction = Random(random, depth: 0);
@@ -70,24 +75,25 @@ internal sealed class FencedStoreTests
             }
         }
 
-        Assert.That(guarded.Status.Revision, Is.EqualTo(last));
+        Assert.That(guarded.Local().Status.Revision, Is.EqualTo(last));
     }
 
     [Test]
     public async Task A_transaction_under_a_fence_keeps_its_limit_on_the_response()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
         await store.PutAsync(A, new byte[100_000]);
         Transaction read = new([], [new RangeOperation(new RangeQuery(KeyRange.Single(A)))], []) { MaxBytes = 10_000 };
 
-        Assert.That(async () => await fenced.TransactAsync(read), Throws.TypeOf<ResponseTooLargeException>());
+        Assert.That(async () => await fenced.TransactAsync(read), ErrorCode.IsThrown(LoomErrorCode.ResponseTooLarge));
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task Puts_and_deletes_answer_as_without_a_fence()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
         Assert.That(await fenced.PutAsync(A, A), Is.EqualTo(new Revision(3)));
         PutResult put = await fenced.PutAsync(new PutOperation(A, B) { IncludePrevious = true });
@@ -117,6 +123,7 @@ internal sealed class FencedStoreTests
     /// is known all the same, or it is said that it is not.
     /// </summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_answer_whose_results_are_lost_still_says_whether_the_fence_held()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -143,6 +150,7 @@ internal sealed class FencedStoreTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Tokens_are_ordered_by_epoch_and_then_by_revision()
     {
         FencingToken[] tokens = [new(0, new Revision(5), A), new(0, new Revision(7), B), new(1, new Revision(2), A)];

@@ -1,15 +1,17 @@
 using System.Text;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Locks;
 
+[OnEachStore]
 internal sealed class LoomElectionTests
 {
     [Test]
     public async Task Who_leads_and_what_he_says_can_be_read_and_followed()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomElection election = new(store, "boss");
         using CancellationTokenSource stop = new();
         List<string> seen = [];
@@ -26,12 +28,12 @@ internal sealed class LoomElectionTests
             (leader.KeyValue.CreateRevision.Number, leader.KeyValue.Lease, leader.KeyValue.Version),
             Is.EqualTo((east.FencingToken.Revision.Number, east.Lease, 3L))
         );
-        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).TotalCount == 2);
+        await Wait.UntilAsync(() => store.Local().Range(new RangeQuery(KeyRange.Prefix("boss/"))).TotalCount == 2);
         await east.DisposeAsync();
         LockHandle second = await west;
         await Wait.UntilAsync(() => seen.Count == 4);
         await second.DisposeAsync();
-        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).TotalCount == 0);
+        await Wait.UntilAsync(() => store.Local().Range(new RangeQuery(KeyRange.Prefix("boss/"))).TotalCount == 0);
         await using LockHandle third = await election.CampaignAsync("south"u8.ToArray());
         await Wait.UntilAsync(() => seen.Count == 5);
         Assert.That(seen, Is.EqualTo(new[] { "east", "east 2", "east 3", "west", "south" }));
@@ -42,9 +44,10 @@ internal sealed class LoomElectionTests
 
     /// <summary>Compacted away: it goes on with what is there.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Who_follows_survives_compactions_and_says_nothing_twice()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomElection election = new(store, "boss");
         using CancellationTokenSource stop = new();
         List<string> seen = [];
@@ -52,7 +55,7 @@ internal sealed class LoomElectionTests
         await using LockHandle east = await election.CampaignAsync("0"u8.ToArray());
         for (int i = 1; i <= 100; i++)
         {
-            await store.Maintenance.CompactAsync(await east.SetValueAsync(Encoding.ASCII.GetBytes($"{i}")));
+            await store.Local().Maintenance.CompactAsync(await east.SetValueAsync(Encoding.ASCII.GetBytes($"{i}")));
         }
 
         await Wait.UntilAsync(() => seen.Count > 0 && seen[^1] == "100");

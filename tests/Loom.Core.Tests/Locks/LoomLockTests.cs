@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Model;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
@@ -7,6 +8,7 @@ using NUnit.Framework;
 namespace Loom.Core.Tests.Locks;
 
 /// <summary>Locks over a node that applies at once and whose cluster time the test sets.</summary>
+[OnEachStore]
 internal sealed class LoomLockTests
 {
     private const long Second = 1_000_000_000;
@@ -16,6 +18,7 @@ internal sealed class LoomLockTests
     /// A renewal takes 11 s of a time to live of 30 s, and the holder waits 10 s for it.
     /// </summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_renewal_that_is_confirmed_after_its_timeout_still_counts()
     {
         Microsoft.Extensions.Time.Testing.FakeTimeProvider time = new();
@@ -49,6 +52,7 @@ internal sealed class LoomLockTests
 
     /// <summary>The cluster forms or elects for 20 s. The holder trusts the lease for 27 s, and renews it every 10 s.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_lease_whose_grant_was_slow_is_renewed_at_once()
     {
         FakeTimeProvider time = new();
@@ -73,7 +77,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task The_holder_cannot_put_a_key_into_the_queue_of_its_lock()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await using LockHandle held = await new LoomLock(store, "report").AcquireAsync();
         Transaction put = new([], [], [new PutOperation("report/state"u8.ToArray(), Key)]);
         Func<Task>[] writes =
@@ -97,7 +101,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task A_wait_that_ends_behind_a_key_that_is_no_claim_names_it()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomLock report = new(store, "report");
         await using (await new LoomLock(store, "report/daily").AcquireAsync())
         {
@@ -112,7 +116,7 @@ internal sealed class LoomLockTests
 
         using CancellationTokenSource stop = new();
         Task waiting = report.AcquireAsync(stop.Token);
-        await Wait.UntilAsync(() => store.Status.WatchCount == 2);
+        await Wait.UntilAsync(() => store.Local().Status.WatchCount == 2);
         await stop.CancelAsync();
         Assert.That(
             () => waiting,
@@ -124,7 +128,7 @@ internal sealed class LoomLockTests
     public async Task Contenders_hold_one_after_the_other_in_the_order_of_their_claims_and_leave_nothing_behind()
     {
         const int Contenders = 12;
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         List<FencingToken> tokens = [];
         int holding = 0;
         LockHandle first = await new LoomLock(store, "jobs").AcquireAsync();
@@ -157,9 +161,9 @@ internal sealed class LoomLockTests
     [Test]
     public async Task A_claim_is_laid_out_as_etcds_is()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
-        KeyValue pair = store.Range(new RangeQuery(KeyRange.All)).KeyValues.Single();
+        KeyValue pair = store.Local().Range(new RangeQuery(KeyRange.All)).KeyValues.Single();
         Assert.That(System.Text.Encoding.ASCII.GetString(pair.Key.Span), Is.EqualTo($"jobs/{hold.Lease:x}"));
         Assert.That(
             (pair.Lease, pair.Value.Length, hold.FencingToken.Revision.Number),
@@ -179,7 +183,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task Who_stops_waiting_leaves_nothing_behind_and_holds_up_nobody()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
         using CancellationTokenSource cancel = new();
@@ -199,7 +203,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task Without_timeout_a_lock_that_is_held_is_not_waited_for()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomLock jobs = new(store, "jobs");
         LockHandle? first = await jobs.TryAcquireAsync(TimeSpan.Zero);
         Assert.That(first, Is.Not.Null);
@@ -217,6 +221,7 @@ internal sealed class LoomLockTests
     /// The holder is not asked: its member sees the key go, and its write carries the check into apply.
     /// </summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_holder_whose_lease_has_ended_is_told_and_cannot_write()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -250,7 +255,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task A_claim_that_somebody_deletes_is_lost()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
         FencedStore elsewhere = new(store, hold.FencingToken);
         await elsewhere.PutAsync(Key, Key);
@@ -274,6 +279,7 @@ internal sealed class LoomLockTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_hold_whose_renewals_are_not_confirmed_is_lost_in_time()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -316,7 +322,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task A_time_to_live_longer_than_a_timer_can_hold_is_no_error([Values(60, 36_500)] int days)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await using LockHandle hold = await new LoomLock(
             store,
             "jobs",
@@ -327,6 +333,7 @@ internal sealed class LoomLockTests
 
     /// <summary>T1: that it counts suspension cannot be tried here; that it counts seconds can.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task The_clock_of_holds_counts_as_the_system_s_does()
     {
         Assert.That(BootTime.For(TimeProvider.System), Is.SameAs(BootTime.Instance));
@@ -347,6 +354,7 @@ internal sealed class LoomLockTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_hold_that_is_renewed_goes_on()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -385,6 +393,7 @@ internal sealed class LoomLockTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_change_of_leader_on_the_way_is_ridden_out_and_no_quorum_is_not_waited_for_for_ever()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -409,6 +418,7 @@ internal sealed class LoomLockTests
     [TestCase(RaftErrorCode.NoQuorum)]
     [TestCase(RaftErrorCode.NewHistory)]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_lock_that_could_not_be_released_is_free_as_soon_as_the_cluster_responds(RaftErrorCode refusal)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -433,7 +443,7 @@ internal sealed class LoomLockTests
     [Test]
     public async Task A_claim_that_is_lost_while_it_waits_begins_again()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
         Task<LockHandle> second = jobs.AcquireAsync();
@@ -441,6 +451,7 @@ internal sealed class LoomLockTests
         {
             await Wait.UntilAsync(() => Claims(store) == 2);
             KeyValue waiting = store
+                .Local()
                 .Range(new RangeQuery(KeyRange.Prefix("jobs/")))
                 .KeyValues.Single(pair => pair.Lease != first.Lease);
             await store.Leases.RevokeAsync(waiting.Lease);
@@ -456,14 +467,14 @@ internal sealed class LoomLockTests
     [Test]
     public async Task Compactions_while_one_waits_change_nothing()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
         Task<LockHandle> second = jobs.AcquireAsync();
         await Wait.UntilAsync(() => Claims(store) == 2);
         for (int i = 0; i < 50; i++)
         {
-            await store.Maintenance.CompactAsync(await store.PutAsync(Key, Key));
+            await store.Local().Maintenance.CompactAsync(await store.PutAsync(Key, Key));
         }
 
         Assert.That(first.IsHeld);
@@ -472,6 +483,7 @@ internal sealed class LoomLockTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_store_that_closes_ends_its_holds_at_once()
     {
         LoomStore store = ImmediateNode.OpenStore();
@@ -488,6 +500,7 @@ internal sealed class LoomLockTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task Writes_under_a_lock_are_in_the_order_of_its_holders([Values(1, 2, 3)] int seed)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -605,10 +618,10 @@ internal sealed class LoomLockTests
         }
     }
 
-    private static long Claims(LoomStore store) =>
-        store.Range(new RangeQuery(KeyRange.Prefix("jobs/")) { CountOnly = true }).TotalCount;
+    private static long Claims(ILoomStore store) =>
+        store.Local().Range(new RangeQuery(KeyRange.Prefix("jobs/")) { CountOnly = true }).TotalCount;
 
-    private static async Task NothingIsLeftAsync(LoomStore store)
+    private static async Task NothingIsLeftAsync(ILoomStore store)
     {
         Assert.That(Claims(store), Is.Zero);
         Assert.That((await store.Leases.ListAsync()).Ids, Is.Empty);

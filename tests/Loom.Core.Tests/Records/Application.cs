@@ -1,5 +1,5 @@
 using Loom.Store.Model;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -15,10 +15,10 @@ internal sealed class Application(IHost host) : IAsyncDisposable
 
     /// <param name="process">Where it runs.</param>
     /// <param name="declare">Adds the indexes of this version of the application.</param>
-    public static async Task<Application> StartAsync(LoomTestProcess process, Action<Users> declare)
+    public static async Task<Application> StartAsync(SuiteProcess process, Action<Users> declare)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddSingleton(declare).AddLoom().AddMap<Users>().Services.UseLoomTestStore(process);
+        builder.Services.AddSingleton(declare).AddLoom().AddMap<Users>().Services.UseSuiteStore(process);
         IHost host = builder.Build();
         int others = ProcessesOf(process.Store);
         await host.StartAsync();
@@ -27,13 +27,13 @@ internal sealed class Application(IHost host) : IAsyncDisposable
     }
 
     /// <summary>Waits until the stored indexes are these. Each is its name, and then "built" and "enforced" if it is so.</summary>
-    public static Task UntilIndexesAsync(LoomStore store, params string[] expected) =>
+    public static Task UntilIndexesAsync(ILoomStore store, params string[] expected) =>
         Wait.UntilAsync(() => Describe(store).SequenceEqual(expected), () => string.Join(", ", Describe(store)));
 
-    public static StoredIndex[] IndexesOf(LoomStore store)
+    public static StoredIndex[] IndexesOf(ILoomStore store)
     {
         MapKeys keys = new("users");
-        return StoredIndex.ReadAll(keys, store.Range(keys.IndexStates).KeyValues);
+        return StoredIndex.ReadAll(keys, store.Local().Range(keys.IndexStates).KeyValues);
     }
 
     public async ValueTask DisposeAsync()
@@ -46,9 +46,10 @@ internal sealed class Application(IHost host) : IAsyncDisposable
         }
     }
 
-    private static int ProcessesOf(LoomStore store) => store.Range(new MapKeys("users").Processes).KeyValues.Count;
+    private static int ProcessesOf(ILoomStore store) =>
+        store.Local().Range(new MapKeys("users").Processes).KeyValues.Count;
 
-    private static IEnumerable<string> Describe(LoomStore store) =>
+    private static IEnumerable<string> Describe(ILoomStore store) =>
         IndexesOf(store)
             .Select(one => $"{one.Name}{(one.IsBuilt ? " built" : "")}{(one.IsEnforced ? " enforced" : "")}")
             .Order();

@@ -1,5 +1,5 @@
 using Loom.Jobs;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -7,13 +7,14 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>X1: another process writes after the function has read, and the commit must notice exactly that.</summary>
+[OnEachStore]
 internal sealed class CommitConflictTests
 {
     private static readonly Dictionary<string, Func<People, Task<long>>> Reads = new()
     {
-        ["key"] = p => Task.FromResult<long>(p.Store.Get<int>("n")),
+        ["key"] = async p => p.Store is ILoomLocalStore local ? local.Get<int>("n") : await p.Store.GetAsync<int>("n"),
         ["absent key"] = async p => await p.Store.GetAsync<int>("absent", ReadConsistency.Linearizable),
-        ["record"] = p => Task.FromResult<long>(p.Map.Get(20)?.Age ?? -1),
+        ["record"] = async p => (p.Store is ILoomLocalStore ? p.Map.Get(20) : await p.Map.GetAsync(20))?.Age ?? -1,
         ["count"] = async p => await p.Map.InRange(10, 40).CountAsync(),
         ["sum"] = async p => await p.Map.All().AtRevision(await p.Store.ReadBarrierAsync()).SumAsync(user => user.Age),
         ["first"] = async p => (await p.Map.All().FirstOrDefaultAsync())!.Key,
@@ -56,11 +57,12 @@ internal sealed class CommitConflictTests
     [TestCase("index", "add 55", 1)]
     [TestCase("jobs", "enqueue", 2)]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task The_function_runs_again_exactly_if_what_it_read_has_changed(string read, string change, int runs)
     {
         foreach (string way in (string[])["store", "fence", "complete", "heartbeat"])
         {
-            await using LoomTestStore test = new();
+            await using SuiteStore test = new();
             People own = await People.FillAsync(test.Store);
             People other = new(test.StartProcess().Store);
             int ran = 0;
@@ -76,24 +78,27 @@ internal sealed class CommitConflictTests
                 t.Put("seen", seen);
             });
 
-            Assert.That((ran, test.Store.Get<long>("seen")), Is.EqualTo((runs, await Reads[read](own))), way);
+            Assert.That((ran, test.Store.Local().Get<long>("seen")), Is.EqualTo((runs, await Reads[read](own))), way);
         }
     }
 
     [Test]
     public async Task Increments_by_ten_tasks_all_count()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         LoomMap<string, int> map = new(test.Store, "m");
-        await TenTasksAsync(async () => await test.Store.CommitAsync(t => t.Put(map, "n", map.Get("n") + 1)));
-        Assert.That(map.Get("n"), Is.EqualTo(200));
+        await TenTasksAsync(async () =>
+            await test.Store.CommitAsync(async t => t.Put(map, "n", await map.GetAsync("n") + 1))
+        );
+        Assert.That(await map.GetAsync("n"), Is.EqualTo(200));
     }
 
     [Test]
+    [Needs(Need.Memory | Need.Replica)]
     public async Task The_test_store_loses_increments_that_no_transaction_protects()
     {
-        await using LoomTestStore test = new();
-        async Task IncrementAsync() => await test.Store.PutAsync("n", test.Store.Get<int>("n") + 1);
+        await using SuiteStore test = new();
+        async Task IncrementAsync() => await test.Store.PutAsync("n", test.Store.Local().Get<int>("n") + 1);
 
         // One thread starts both calls. They race only if the first write is still under way when its call returns.
         for (int round = 0; round < 100; round++)
@@ -101,14 +106,15 @@ internal sealed class CommitConflictTests
             await Task.WhenAll(IncrementAsync(), IncrementAsync());
         }
 
-        TestContext.Out.WriteLine($"{200 - test.Store.Get<int>("n")} of 100 rounds lost an increment");
-        Assert.That(test.Store.Get<int>("n"), Is.LessThan(200));
+        TestContext.Out.WriteLine($"{200 - test.Store.Local().Get<int>("n")} of 100 rounds lost an increment");
+        Assert.That(test.Store.Local().Get<int>("n"), Is.LessThan(200));
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task The_last_of_the_steps_that_read_their_siblings_ends_its_flow()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "steps");
         LoomMap<int, bool> done = new(test.Store, "done");
         await using ManualWorker worker = jobs.OpenManualWorker();
@@ -131,13 +137,17 @@ internal sealed class CommitConflictTests
             }
         });
 
-        Assert.That((test.Store.Get<bool>("last/0"), test.Store.Get<bool>("last/1")), Is.EqualTo((true, false)));
+        Assert.That(
+            (test.Store.Local().Get<bool>("last/0"), test.Store.Local().Get<bool>("last/1")),
+            Is.EqualTo((true, false))
+        );
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Thousands_of_keys_are_protected_beside_ninety_writes([Values(0, 4321, 8999)] int deleted)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         foreach (int[] some in Enumerable.Range(0, 9000).Chunk(100))
         {
             await store.CommitAsync(t => Array.ForEach(some, i => t.Put($"k/{i}", i)));
@@ -145,15 +155,18 @@ internal sealed class CommitConflictTests
 
         await store.CommitAsync(async t =>
         {
-            long count = store.Range(new RangeQuery(KeyRange.Prefix("k/")) { CountOnly = true }).TotalCount;
+            long count = (
+                await store.RangeAsync(new RangeQuery(KeyRange.Prefix("k/")) { CountOnly = true })
+            ).TotalCount;
             Outside(async () => await store.DeleteAsync($"k/{deleted}"));
             Array.ForEach([.. Enumerable.Range(0, 90)], i => t.Put($"count/{i}", count));
         });
 
-        Assert.That((store.Get<int>("count/0"), store.Get<int>("count/89")), Is.EqualTo((8999, 8999)));
+        Assert.That((store.Local().Get<int>("count/0"), store.Local().Get<int>("count/89")), Is.EqualTo((8999, 8999)));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_record_whose_time_ends_before_the_commit_is_a_conflict([Values(0, 40)] int moreReads)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -175,20 +188,20 @@ internal sealed class CommitConflictTests
     [Test]
     public async Task A_compaction_under_the_function_makes_it_run_again_also_if_it_catches_the_error()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("b", 7);
         int runs = 0;
-        await store.CommitAsync(t =>
+        await store.CommitAsync(async t =>
         {
-            _ = store.Get<int>("a");
+            _ = await store.GetAsync<int>("a");
             if (++runs == 1)
             {
-                Outside(async () => await store.Maintenance.CompactAsync(await store.PutAsync("c", 1)));
+                Outside(async () => await store.Local().Maintenance.CompactAsync(await store.PutAsync("c", 1)));
             }
 
             try
             {
-                t.Put("copy", store.Get<int>("b"));
+                t.Put("copy", await store.GetAsync<int>("b"));
             }
             catch (LoomException)
             {
@@ -196,13 +209,13 @@ internal sealed class CommitConflictTests
             }
         });
 
-        Assert.That((runs, store.Get<int>("copy")), Is.EqualTo((2, 7)));
+        Assert.That((runs, store.Local().Get<int>("copy")), Is.EqualTo((2, 7)));
     }
 
     [Test]
     public async Task A_condition_after_otherwise_is_refused()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Assert.That(
             async () => await store.TransactAsync(t => t.Put("a", "1").Otherwise().When(Conditions.Exists("b"))),
             Throws.InvalidOperationException.With.Message.Contains("Nested")
@@ -222,7 +235,7 @@ internal sealed class CommitConflictTests
                 })
         );
 
-    private static async Task CommitAsync(string way, LoomStore store, Action<LoomTransaction> function)
+    private static async Task CommitAsync(string way, ILoomStore store, Action<LoomTransaction> function)
     {
         JobQueue jobs = new(store, "own");
         await jobs.EnqueuePlainAsync("job");

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Text;
 using Loom.Jobs;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
@@ -10,12 +10,13 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>X2: what the function of a transaction sees, and what it may do.</summary>
+[OnEachStore]
 internal sealed class CommitFunctionTests
 {
     [Test]
     public async Task An_async_function_is_committed_whole([Range(0, 5)] int way)
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(1);
         await using ManualWorker worker = jobs.OpenManualWorker();
@@ -40,12 +41,13 @@ internal sealed class CommitFunctionTests
         );
 
         Assert.That(
-            test.Store.GetRecord<int>("b"),
-            Is.EqualTo(test.Store.GetRecord<int>("a")! with { Key = "b", Value = 2 })
+            test.Store.Local().GetRecord<int>("b"),
+            Is.EqualTo(test.Store.Local().GetRecord<int>("a")! with { Key = "b", Value = 2 })
         );
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void No_call_takes_an_async_function_of_a_transaction_as_an_action()
     {
         static string Shape(MethodInfo method, Type function) =>
@@ -67,6 +69,7 @@ internal sealed class CommitFunctionTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void An_async_callback_for_options_is_refused()
     {
         ServiceCollection services = new();
@@ -79,9 +82,10 @@ internal sealed class CommitFunctionTests
 
     /// <summary>A sorted dictionary is the model. Each read must agree with it, and so must the store after the commit.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Random_reads_see_the_writes_before_them_and_the_last_write_of_each_key_counts()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         SortedDictionary<string, string> model = new(StringComparer.Ordinal);
         Random random = new(1);
         for (int round = 0; round < 400; round++)
@@ -124,14 +128,14 @@ internal sealed class CommitFunctionTests
                     }
                 }
             });
-            Assert.That(Values(store.Range(new(KeyRange.All))), Is.EqualTo(model.Values), $"round {round}");
+            Assert.That(Values(store.Local().Range(new(KeyRange.All))), Is.EqualTo(model.Values), $"round {round}");
         }
     }
 
     [Test]
     public async Task Indexes_show_own_writes_and_a_unique_value_can_move()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
 
         await store.CommitAsync(async t =>
@@ -161,9 +165,9 @@ internal sealed class CommitFunctionTests
     [Test]
     public async Task Two_updates_of_a_key_keep_its_lease()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("n", 1, TimeSpan.FromDays(1));
-        long lease = (store.Get(B("n"))!.Lease).Number;
+        long lease = (store.Local().Get(B("n"))!.Lease).Number;
         await store.CommitAsync(async t =>
         {
             await t.UpdateAsync<int>("n", n => n + 1);
@@ -174,15 +178,18 @@ internal sealed class CommitFunctionTests
             t.Put("m", 1, new LeaseId(lease));
             await t.UpdateAsync<int>("m", n => n + 1);
         });
-        Assert.That((store.Get<int>("n"), store.Get<int>("m")), Is.EqualTo((3, 2)));
-        Assert.That((store.Get(B("n"))!.Lease.Number, store.Get(B("m"))!.Lease.Number), Is.EqualTo((lease, lease)));
+        Assert.That((store.Local().Get<int>("n"), store.Local().Get<int>("m")), Is.EqualTo((3, 2)));
+        Assert.That(
+            (store.Local().Get(B("n"))!.Lease.Number, store.Local().Get(B("m"))!.Lease.Number),
+            Is.EqualTo((lease, lease))
+        );
     }
 
     [Test]
     public async Task What_the_commit_cannot_protect_or_undo_throws([Range(0, 12)] int way)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        await using LoomStore other = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
+        ILoomStore other = SuiteStore.Open();
         JobQueue jobs = new(store, "q");
         Func<LoomTransaction, Task>[] ways =
         [
@@ -217,7 +224,7 @@ internal sealed class CommitFunctionTests
     [Test]
     public async Task A_task_that_the_function_leaves_behind_is_outside_of_the_transaction()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         TaskCompletionSource committed = new();
         Task late = null!;
         async Task LaterAsync(LoomTransaction t)
@@ -235,13 +242,13 @@ internal sealed class CommitFunctionTests
         committed.SetResult();
 
         Assert.That(() => late, Throws.InvalidOperationException.With.Message.Contains("has returned"));
-        Assert.That(store.Get<int>("a"), Is.EqualTo(2));
+        Assert.That(store.Local().Get<int>("a"), Is.EqualTo(2));
     }
 
     [Test]
     public async Task A_function_that_only_reads_ends_although_a_writer_always_comes_between()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         (int runs, int seen) = (0, 0);
         await store.CommitAsync(async t =>
         {
@@ -252,13 +259,14 @@ internal sealed class CommitFunctionTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task Too_many_reads_fail_the_commit_even_if_the_function_catches_the_error()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         void ReadTooMuch(LoomTransaction t)
         {
-            Array.ForEach([.. Enumerable.Range(0, 10_000)], i => store.Get<int>($"{i}"));
-            Assert.That(() => store.Get<int>("more"), Refused(LoomErrorCode.TooManyOperations));
+            Array.ForEach([.. Enumerable.Range(0, 10_000)], i => store.Local().Get<int>($"{i}"));
+            Assert.That(() => store.Local().Get<int>("more"), Refused(LoomErrorCode.TooManyOperations));
             t.Put("a", 1);
         }
 

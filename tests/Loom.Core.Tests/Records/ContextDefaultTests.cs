@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -8,6 +9,7 @@ namespace Loom.Core.Tests.Records;
 internal sealed partial class ContextDefaultTests
 {
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_init_property_with_a_default_is_refused_at_any_depth()
     {
         await using LoomStore store = ImmediateNode.OpenStore(

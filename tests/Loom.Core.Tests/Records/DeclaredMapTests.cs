@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -9,12 +9,14 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Versions of an application that declare one map with different indexes run side by side (X7).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class DeclaredMapTests
 {
     [Test]
     public async Task A_deployment_adds_indexes_while_the_old_version_writes()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), _ => { });
         await test.Store.CommitAsync(t =>
             Enumerable.Range(0, 600).ToList().ForEach(key => t.Put(old.Users, key, new User($"u{key}", 1)))
@@ -46,7 +48,7 @@ internal sealed class DeclaredMapTests
     [TestCase(70_000, TestName = "A_pending_record_with_too_large_a_value_is_named")]
     public async Task A_pending_record_that_cannot_be_indexed_is_named(int? emailLength)
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), _ => { });
         await using Application next = await StartAsync(test.StartProcess(), users =>
             users.ByEmail = users.AddIndex("email", user => user.Email!.Trim())
@@ -68,7 +70,7 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task A_deployment_drops_a_unique_index_only_if_it_says_so()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
         await old.Users.PutAsync(1, new User("ann", 1));
         await UntilIndexesAsync(test.Store, "age built", "email built enforced");
@@ -101,7 +103,7 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task A_deployment_changes_a_selector_and_no_duplicate_gets_in()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
         await old.Users.PutAsync(1, new User("Ann", 1));
 
@@ -124,7 +126,7 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task A_change_inside_a_method_that_the_selector_calls_is_noticed([Values(0, 299)] int changed)
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using (Application old = await StartAsync(test.StartProcess(), users => Through(users, email => email)))
         {
             await test.Store.CommitAsync(t =>
@@ -151,7 +153,7 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task The_application_indexes_a_correction_and_reports_the_duplicate_that_it_makes()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await test.Store.Map<int, User>("users").PutAsync(1, new User("ann", 1));
         await test.Store.CorrectAsync("users", 2, """{"Email":"ann","Age":2}""");
         await using Application app = await StartAsync(test.StartProcess(), Both);
@@ -167,7 +169,7 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task A_build_that_cannot_end_tells_each_query_why()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await test.Store.Map<int, User>("users").PutAsync(7, new User(null, 1));
         await using Application app = await StartAsync(test.StartProcess(), users =>
             users.ByAge = users.AddIndex("length", user => user.Email!.Length)
@@ -183,7 +185,7 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task A_process_whose_lease_has_ended_announces_itself_again()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using Application app = await StartAsync(test.StartProcess(), Both);
         string[] before = test.Store.RawKeys("users/.processes/");
         await test.AdvanceAsync(TimeSpan.FromDays(90));
@@ -193,11 +195,11 @@ internal sealed class DeclaredMapTests
     [Test]
     public async Task A_map_is_declared_once()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         LoomBuilder loom = builder.Services.AddLoom().AddMap<int, User>("users").AddMap<long, Item>("users");
         Assert.That(() => loom.AddMap<int, User>("others"), Throws.InvalidOperationException);
-        builder.Services.UseLoomTestStore(test);
+        builder.Services.UseSuiteStore(test);
 
         using IHost host = builder.Build();
         Assert.That(

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -7,6 +8,7 @@ namespace Loom.Core.Tests.Records;
 /// Three servers count in the same records, while one after the other gets another build. Each build counts in all
 /// members that it knows. In the end each member must hold the number of its acknowledged updates.
 /// </summary>
+[OnEachStore]
 internal sealed class DeploymentTests
 {
     private const int Keys = 4;
@@ -28,7 +30,7 @@ internal sealed class DeploymentTests
     [Category(Tier.Slow)]
     public async Task Deployments_forth_and_back_under_load_lose_no_field()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         LoomMap<int, Old> oldest = new(store, "m");
         await using IAsyncEnumerator<LoomChange<int, Old>> watch = oldest.WatchAsync(limit.Token).GetAsyncEnumerator();
@@ -122,7 +124,7 @@ internal sealed class DeploymentTests
         }
     }
 
-    private async Task DeployAsync(LoomStore store, Build[] running, params Build[] builds)
+    private async Task DeployAsync(ILoomStore store, Build[] running, params Build[] builds)
     {
         foreach (Build build in builds)
         {
@@ -136,7 +138,7 @@ internal sealed class DeploymentTests
         }
     }
 
-    private static Task ServeAsync(LoomStore shared, Build build)
+    private static Task ServeAsync(ILoomStore shared, Build build)
     {
         ILoomReplica store = OtherProcess.Of(shared, _ => Thread.Yield());
         return build switch

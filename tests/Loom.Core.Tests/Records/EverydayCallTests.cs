@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -6,12 +7,13 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>What applications do with maps all day, at the sizes that they reach in production.</summary>
+[OnEachStore]
 internal sealed class EverydayCallTests
 {
     [Test]
     public async Task An_insert_never_replaces_a_record()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         await people.Map.InsertAsync(1, new User("ann", 1), TimeSpan.FromMinutes(1));
 
@@ -29,13 +31,13 @@ internal sealed class EverydayCallTests
             (await people.Map.GetManyAsync([10, 2, 1, 10])).Select(one => one.Value.Email),
             Is.EquivalentTo(new[] { "ann", "u10" })
         );
-        Assert.That(store.Get(RecordKey("people", 1))!.Lease, Is.Not.EqualTo(LeaseId.None));
+        Assert.That(store.Local().Get(RecordKey("people", 1))!.Lease, Is.Not.EqualTo(LeaseId.None));
     }
 
     [Test]
     public async Task Uniqueness_is_checked_at_the_end_and_a_violation_names_its_index()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         await store.CommitAsync(t =>
         {
@@ -60,7 +62,7 @@ internal sealed class EverydayCallTests
     [Test]
     public async Task Of_updates_that_wait_together_only_the_one_with_a_taken_value_fails()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         Task[] queued = [];
         await people.Map.UpdateAsync(10, old =>
@@ -75,7 +77,7 @@ internal sealed class EverydayCallTests
 
         await Task.WhenAll(queued[0], queued[2]);
         Assert.That(() => queued[1], Refused(LoomErrorCode.UniqueViolation));
-        Assert.That(people.Map.Get(10)!.Email, Is.EqualTo("b"));
+        Assert.That((await people.Map.GetAsync(10))!.Email, Is.EqualTo("b"));
 
         Task Update(string email) => people.Map.UpdateAsync(10, old => old! with { Email = email });
     }
@@ -83,7 +85,7 @@ internal sealed class EverydayCallTests
     [Test]
     public async Task Tuples_with_a_null_do_not_collide_and_an_index_can_have_a_part_of_the_key()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<(string Tenant, int Id), User> map = new(store, "m");
         LoomIndex<(string, string?), (string, int), User> byCode = map.AddIndex(
             "code",
@@ -102,7 +104,7 @@ internal sealed class EverydayCallTests
     [Test]
     public async Task A_filter_comes_before_the_page_is_cut([Values] bool byIndex)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 700);
         LoomQuery<int, int> query = (byIndex ? byValue.All() : map.All())
             .Descending()
@@ -124,7 +126,7 @@ internal sealed class EverydayCallTests
     [Test]
     public async Task An_article_goes_with_all_its_comments_or_not_at_all()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         (LoomMap<int, int> comments, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 300);
         Task DeleteAsync(bool fails) =>
             store.CommitAsync(async t =>
@@ -145,9 +147,10 @@ internal sealed class EverydayCallTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_transaction_takes_a_thousand_records_with_two_indexes_and_a_record_a_thousand_tags()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = new(store);
         await store.CommitAsync(t =>
             Enumerable.Range(0, 1000).ToList().ForEach(key => t.Insert(people.Map, key, new User($"u{key}", key)))
@@ -171,7 +174,7 @@ internal sealed class EverydayCallTests
         [Values("query", "ambient", "keys", "list")] string way
     )
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 300);
         int seen = await store.CommitAsync(async t =>
         {
@@ -210,7 +213,7 @@ internal sealed class EverydayCallTests
         [Values("insert", "delete", "update", "none")] string change
     )
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 12_000);
         Task ChangeAsync(int key) =>
             change switch
@@ -245,7 +248,7 @@ internal sealed class EverydayCallTests
     [Test]
     public async Task A_long_transaction_wins_against_a_steady_writer()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 100);
         Task write = Task.CompletedTask;
         int runs = 0;
@@ -266,6 +269,7 @@ internal sealed class EverydayCallTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_update_keeps_the_time_to_live_unless_it_names_another(
         [Values("conditional", "record", "typed", "text", "bytes")] string way,
         [Values] bool removes
@@ -304,6 +308,7 @@ internal sealed class EverydayCallTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_put_with_an_infinite_time_to_live_never_expires()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -322,7 +327,7 @@ internal sealed class EverydayCallTests
     [Test]
     public async Task Traces_show_queries_and_reruns_with_their_map()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         using Activity root = new Activity("test").Start();
         System.Collections.Concurrent.ConcurrentQueue<Activity> spans = [];

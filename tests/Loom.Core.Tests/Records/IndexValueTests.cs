@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -5,11 +6,13 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>The values that an index takes and a key does not: lists, DateTime, decimal, and nulls in tuples.</summary>
+[OnEachStore]
 internal sealed class IndexValueTests
 {
     private static readonly DateTime Noon = new(2026, 1, 1, 12, 0, 0, DateTimeKind.Utc);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Values_are_in_their_order()
     {
         decimal[] sizes = [1e-28m, 0.09m, 0.1m, 1m, 1.0000000000000000000000000001m, 9.99m, 10m, decimal.MaxValue];
@@ -25,7 +28,7 @@ internal sealed class IndexValueTests
     [Test]
     public async Task Equal_values_have_one_stored_entry()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<string, int> map = new(store, "m");
         DateTime unspecified = DateTime.SpecifyKind(Noon, DateTimeKind.Unspecified);
         map.AddListIndex<decimal>("d", _ => [1.5m, 1.50m, -1.5m, 0m, decimal.Negate(0.0m)]);
@@ -48,7 +51,7 @@ internal sealed class IndexValueTests
     [Test]
     public async Task A_list_has_an_entry_for_each_value_and_a_unique_one_shares_none()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, string?[]> map = new(store, "m");
         await new LoomMap<int, string?[]>(store, "m").PutAsync(1, ["a", "b", null, "a"]);
         LoomIndex<string, int, string?[]> byTag = map.AddListIndex("tag", tags => tags, unique: true);
@@ -68,7 +71,7 @@ internal sealed class IndexValueTests
 
     private static async Task RequireOrderAsync<TBy>(TBy[] ordered)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = new(store, "m");
         LoomIndex<TBy, int, int> index = map.AddIndex("by", i => ordered[i]);
 

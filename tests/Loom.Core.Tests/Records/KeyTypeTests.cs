@@ -1,15 +1,18 @@
 using System.Net;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Ids of the user's own types, and the order of each type against its own comparer.</summary>
+[OnEachStore]
 internal sealed class KeyTypeTests
 {
     private static readonly DateTime Noon = new(2026, 1, 1, 12, 0, 0, DateTimeKind.Utc);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Ids_come_back_in_the_order_of_their_values()
     {
         Random random = new(1);
@@ -25,6 +28,7 @@ internal sealed class KeyTypeTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_index_orders_and_equates_values_as_their_comparer_does()
     {
         double otherNaN = BitConverter.UInt64BitsToDouble(0x7FF8_0000_0000_0001);
@@ -44,13 +48,14 @@ internal sealed class KeyTypeTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task An_id_is_stored_as_its_value_so_a_map_can_change_to_it()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await new LoomMap<(string, long), int>(store, "m").PutAsync(("apple", 42), 7);
 
         LoomMap<(Sku, CustomerId), int> map = new(store, "m");
-        Assert.That(map.Get((new("apple"), new(42))), Is.EqualTo(7));
+        Assert.That(await map.GetAsync((new("apple"), new(42))), Is.EqualTo(7));
         Assert.That(await map.WithLeadingParts(new Sku("apple")).CountAsync(), Is.EqualTo(1));
         Assert.That(await map.StartsWith("app").CountAsync(), Is.EqualTo(1));
         Assert.That(() => map.WithLeadingParts(new Code("apple")), Throws.ArgumentException);
@@ -59,6 +64,7 @@ internal sealed class KeyTypeTests
 
     /// <summary>Entries of users lie under these very texts.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public void The_stored_texts_never_change()
     {
         Store.Records.KeyFormat format = new(typeof((double, float, TimeSpan, TimeOnly, Ulid, Sku?)), isIndexed: true);
@@ -75,7 +81,7 @@ internal sealed class KeyTypeTests
     [Test]
     public async Task A_local_time_is_refused_as_a_key_and_the_advice_works()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<DateTime, int> map = new(store, "m");
         DateTime local = Noon.ToLocalTime();
         Assert.That(
@@ -91,7 +97,7 @@ internal sealed class KeyTypeTests
     [Test]
     public async Task A_type_that_cannot_work_is_refused_when_its_map_is_created()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         RequireRefusal<TwoValues>(store, "exactly one value");
         RequireRefusal<(int, TwoValues)>(store, "exactly one value");
         RequireRefusal<WithoutEquals>(store, "Make the type a record");
@@ -103,26 +109,29 @@ internal sealed class KeyTypeTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_id_that_ignores_case_is_refused_and_the_advice_works()
     {
+        // A key type is registered for the whole process, so this test can run only once.
         await using LoomStore store = ImmediateNode.OpenStore();
         RequireRefusal<Email>(store, "LoomKeyTypes.Register<Email, TValue>");
 
         LoomKeyTypes.Register<Email, string>(email => email.Value.ToLowerInvariant(), text => new(text));
         LoomMap<Email, int> map = new(store, "m");
         await map.PutAsync(new("Ann@x"), 1);
-        Assert.That(map.Get(new("ANN@x")), Is.EqualTo(1));
+        Assert.That(await map.GetAsync(new("ANN@x")), Is.EqualTo(1));
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task Two_different_ids_never_share_a_record()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomKeyTypes.Register<Ticket, long>(ticket => ticket.Number, number => new(number, Year: 0));
         LoomMap<Ticket, int> tickets = new(store, "tickets");
         await tickets.PutAsync(new(1, Year: 0), 1);
         Assert.That(async () => await tickets.PutAsync(new(1, Year: 2026), 2), Throws.ArgumentException);
-        Assert.That(tickets.Get(new(1, Year: 0)), Is.EqualTo(1));
+        Assert.That(await tickets.GetAsync(new(1, Year: 0)), Is.EqualTo(1));
 
         Assert.That(() => new LoomMap<CustomerId, int>(store, "m").Get(new GuestId(1)), Throws.ArgumentException);
         Assert.That(() => new LoomMap<Prefixed, int>(store, "m").Get(new("1")), Throws.ArgumentException);
@@ -132,7 +141,7 @@ internal sealed class KeyTypeTests
     [TestCase("")]
     public async Task A_stored_key_that_the_id_would_change_or_refuse_is_unreadable(string stored)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await new LoomMap<string, int>(store, "m").PutAsync(stored, 1);
         Assert.That(
             async () => await new LoomMap<Code, int>(store, "m").All().KeysAsync(),
@@ -143,7 +152,7 @@ internal sealed class KeyTypeTests
     [Test]
     public async Task A_type_keeps_its_first_conversion()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         for (int host = 0; host < 2; host++)
         {
             LoomKeyTypes.Register<IPAddress, string>(address => address.ToString(), IPAddress.Parse);
@@ -159,7 +168,7 @@ internal sealed class KeyTypeTests
         Assert.That(() => LoomKeyTypes.Register<Guid, int>(_ => 0, _ => default), Throws.ArgumentException);
     }
 
-    private static void RequireRefusal<TKey>(LoomStore store, string reason)
+    private static void RequireRefusal<TKey>(ILoomStore store, string reason)
         where TKey : notnull =>
         Assert.That(
             () => new LoomMap<TKey, int>(store, "m"),
@@ -169,7 +178,7 @@ internal sealed class KeyTypeTests
     private static async Task RequireKeysAsync<TKey>(TKey[] ordered)
         where TKey : notnull
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<TKey, int> map = new(store, "m");
         LoomIndex<TKey, TKey, int> index = map.AddIndex("same", i => ordered[i], unique: true);
         for (int i = ordered.Length - 1; i >= 0; i--)
@@ -184,7 +193,7 @@ internal sealed class KeyTypeTests
 
     private static async Task RequireComparerAsync<TBy>(TBy[] values)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = new(store, "m");
         LoomIndex<TBy, int, int> index = map.AddIndex("by", i => values[i]);
         int[] keys = [.. Enumerable.Range(0, values.Length)];

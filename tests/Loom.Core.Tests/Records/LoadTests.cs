@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -5,12 +6,14 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Goal: a load stores its records in order, and an error never hides that some of them are stored.</summary>
+[OnEachStore]
 internal sealed class LoadTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_load_stores_all_records_with_their_entries_and_the_later_of_two_stays()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> users = store.Map<int, User>("users");
         LoomIndex<string, int, User> byEmail = users.AddIndex("email", user => user.Email!, unique: true);
 
@@ -24,7 +27,7 @@ internal sealed class LoadTests
     [Test]
     public async Task Large_records_go_in_smaller_transactions()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> users = store.Map<int, User>("users");
         int[] sizes = [400_000, 1_400_000, 1_400_000];
 
@@ -34,9 +37,10 @@ internal sealed class LoadTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_error_says_how_many_records_are_stored_and_loading_again_works()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> users = store.Map<int, User>("users");
         users.AddIndex("email", user => user.Email!, unique: true);
 
@@ -61,7 +65,7 @@ internal sealed class LoadTests
     [Test]
     public async Task A_transaction_with_many_writes_still_reads_the_newest_of_each_key()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = store.Map<int, int>("m");
         Dictionary<int, int> model = [];
         Random random = new(7);

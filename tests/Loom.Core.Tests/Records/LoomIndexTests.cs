@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -7,19 +8,21 @@ using Stage = Loom.Core.Tests.Records.SerializerTests.Stage;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Indexes agree with their records, whatever writes them.</summary>
+[OnEachStore]
 internal sealed class LoomIndexTests
 {
     /// <summary>Random writes of three processes. The history is then checked at every revision.</summary>
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task Indexes_agree_with_the_records_at_every_revision()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await Task.WhenAll(Enumerable.Range(1, 3).Select(seed => Task.Run(() => WriteAtRandomAsync(store, seed))));
 
         Users users = new(store);
-        Assert.That(store.Status.Revision.Number, Is.GreaterThan(50));
-        for (Revision at = new(1); at <= store.Status.Revision; at = at.Next)
+        Assert.That(store.Local().Status.Revision.Number, Is.GreaterThan(50));
+        for (Revision at = new(1); at <= store.Local().Status.Revision; at = at.Next)
         {
             IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().AtRevision(at).ToPageAsync(100)).Items;
             LoomRecord<int, User>[] mailed =
@@ -44,9 +47,10 @@ internal sealed class LoomIndexTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_unique_value_that_is_taken_during_the_write_is_not_taken_twice([Values] bool commits)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         ILoomReplica slow = BeforeFirstTransaction(store, async () =>
             await new Users(store).Map.PutAsync(1, new User("a", 1))
         );
@@ -66,10 +70,11 @@ internal sealed class LoomIndexTests
                 ),
             Refused(LoomErrorCode.UniqueViolation).And.Message.Contains("email")
         );
-        Assert.That(store.Status.Revision.Number, Is.EqualTo(3), "the definitions and the winner");
+        Assert.That(store.Local().Status.Revision.Number, Is.EqualTo(3), "the definitions and the winner");
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_commit_replaces_the_entries_of_a_record_that_changes_just_before_it([Values] bool deduplicates)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -97,7 +102,7 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task A_commit_that_puts_a_record_and_then_deletes_it_leaves_no_entry_behind()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> map = new Users(store).Map;
         await store.CommitAsync(t =>
         {
@@ -110,8 +115,8 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task A_commit_with_a_wrong_read_of_its_own_is_not_repeated()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        RangeQuery future = new(KeyRange.All) { Revision = new Revision(99) };
+        ILoomStore store = SuiteStore.Open();
+        RangeQuery future = new(KeyRange.All) { Revision = new Revision(int.MaxValue) };
         Assert.That(
             async () =>
                 await store.CommitAsync(async t =>
@@ -126,7 +131,7 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task A_put_with_a_revision_keeps_the_indexes_and_reports_a_changed_record()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Users users = new(store);
 
         Task<bool> PutIfAsync(int key, string email, Revision? expected) =>
@@ -143,17 +148,18 @@ internal sealed class LoomIndexTests
         Assert.That(await PutIfAsync(1, "a", null), Is.True);
         Assert.That(async () => await PutIfAsync(2, "a", null), Refused(LoomErrorCode.UniqueViolation));
         Assert.That(await PutIfAsync(1, "b", null), Is.False);
-        Assert.That(await PutIfAsync(1, "c", users.Map.GetRecord(1)!.Revision), Is.True);
+        Assert.That(await PutIfAsync(1, "c", (await users.Map.GetRecordAsync(1))!.Revision), Is.True);
         Assert.That(store.Entries("users"), Has.Length.EqualTo(2).And.Contain("email=c"));
     }
 
     /// <summary>After a compaction, the query can return only the records that it has read in advance. So they can be counted.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_query_of_an_index_holds_at_most_8_MiB_of_records()
     {
         const int Records = 20;
         const int RecordBytes = 512 << 10;
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, byte[]> map = new(store, "m");
         LoomIndex<int, int, byte[]> byLength = map.AddIndex("length", value => value.Length);
         for (int key = 0; key < Records; key++)
@@ -170,7 +176,7 @@ internal sealed class LoomIndexTests
                 await foreach (LoomRecord<int, byte[]> _ in byLength.All())
                 {
                     held++;
-                    await store.Maintenance.CompactAsync(await store.PutAsync("other", held));
+                    await store.Local().Maintenance.CompactAsync(await store.PutAsync("other", held));
                 }
             },
             Throws
@@ -185,17 +191,17 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task A_changed_list_of_any_length_changes_only_the_entries_that_differ([Values(3, 200)] int length)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int[]> map = new(store, "m");
         map.AddListIndex("n", numbers => numbers);
         await map.PutAsync(1, [.. Enumerable.Range(0, length)]);
-        Revision first = store.Status.Revision;
+        Revision first = store.Local().Status.Revision;
 
         await map.PutAsync(1, [.. Enumerable.Range(2, length)]);
 
         Assert.That(store.Entries("m"), Is.EqualTo(Enumerable.Range(2, length).Select(number => $"n={number:d20}")));
         Assert.That(
-            store.Range(KeyRange.Prefix("m/i/n")).KeyValues.Count(entry => entry.ModRevision > first),
+            store.Local().Range(KeyRange.Prefix("m/i/n")).KeyValues.Count(entry => entry.ModRevision > first),
             Is.EqualTo(2)
         );
     }
@@ -203,7 +209,7 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task A_refused_commit_leaves_no_entry_for_the_next_write()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = new(store, "m");
         map.AddIndex("n", number => number);
         await map.PutAsync(1, 1);
@@ -226,7 +232,7 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task An_update_in_place_moves_the_entry()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, string[]> map = new(store, "m");
         map.AddIndex("first", texts => texts[0], unique: true);
         await map.PutAsync(1, ["a"]);
@@ -241,7 +247,7 @@ internal sealed class LoomIndexTests
     [Test]
     public async Task A_record_that_cannot_be_read_can_be_replaced()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Users users = new(store);
         await users.Map.PutAsync(1, new User("a", 9));
         await store.CorrectAsync("users", 1, "no user");
@@ -253,6 +259,7 @@ internal sealed class LoomIndexTests
 
     /// <summary>The old server lacks a member of an enum. As a name it cannot read it, and as a number its selector throws.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_server_that_cannot_tell_the_entries_of_a_record_leaves_none_behind(
         [Values("put", "delete", "commit")] string way,
         [Values] bool byName
@@ -284,7 +291,7 @@ internal sealed class LoomIndexTests
         Assert.That(store.Entries("m"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.EndWith("=new"));
     }
 
-    private static async Task WriteAtRandomAsync(ILoomReplica store, int seed)
+    private static async Task WriteAtRandomAsync(ILoomStore store, int seed)
     {
         Random random = new(seed);
         ILoomReplica process = OtherProcess.Of(store, _ => Thread.Yield());
@@ -322,7 +329,7 @@ internal sealed class LoomIndexTests
 
     private sealed class Users
     {
-        public Users(ILoomReplica store)
+        public Users(ILoomStore store)
         {
             Map = new LoomMap<int, User>(store, "users");
             ByEmail = Map.AddIndex("email", user => user.Email, unique: true);

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -6,6 +7,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Keys, ranges, pages and watches of a map.</summary>
+[OnEachStore]
 internal sealed class LoomMapTests
 {
     private static readonly string[] Texts =
@@ -56,7 +58,7 @@ internal sealed class LoomMapTests
     [Test]
     public async Task The_stored_keys_never_change()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<(string, int, long, Guid, DateTimeOffset, DateOnly, bool), int> map = new(store, "a/b");
         map.AddIndex("n", number => number);
         map.AddIndex("u", number => number, unique: true);
@@ -90,7 +92,7 @@ internal sealed class LoomMapTests
     [Test]
     public async Task Ranges_have_their_ends_where_they_say()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<(string, long), int> map = new(store, "m");
         (string, long)[] keys = [("a", 1), ("a", 2), ("a\0", 1), ("ab", 1), ("b", -1)];
         foreach ((string, long) key in keys)
@@ -118,9 +120,10 @@ internal sealed class LoomMapTests
     }
 
     [Test]
-    public async Task Pages_and_sums_show_one_revision_while_records_change([Values] bool descending)
+    [Category(Tier.Slow)]
+    public async Task Sums_and_pages_at_a_revision_show_one_state_while_records_change([Values] bool descending)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = new(store, "m");
         for (int i = 0; i < 300; i++)
         {
@@ -138,6 +141,7 @@ internal sealed class LoomMapTests
 
         LoomPage<int, int> first = await query.ToPageAsync(100);
         await map.DeleteAsync(150);
+        query = query.AtRevision(first.Revision);
         LoomPage<int, int> second = await query.ToPageAsync(100, first.NextCursor);
         LoomPage<int, int> third = await query.ToPageAsync(100, second.NextCursor);
         Assert.That(
@@ -148,26 +152,27 @@ internal sealed class LoomMapTests
 
         Assert.That(async () => await map.InRange(120, 130).ToPageAsync(1, first.NextCursor), Throws.ArgumentException);
         Assert.That(async () => await query.ToPageAsync(1, "no cursor!"), Throws.ArgumentException);
-        await store.Maintenance.CompactAsync(store.Status.Revision);
+        await store.Local().Maintenance.CompactAsync(store.Local().Status.Revision);
         Assert.That(async () => await query.ToPageAsync(1, first.NextCursor), Refused(LoomErrorCode.Compacted));
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task The_serializer_is_chosen_at_the_map()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<string, Item> packed = new(store, "m", LoomSerializer.MessagePack<Item>());
         LoomMap<string, Item> json = new(store, "m", LoomSerializer.Json(ShopJson.Default.Item));
         await packed.PutAsync("p", new Item("a", 1));
         await json.PutAsync("j", new Item("a", 1));
 
         Assert.That(
-            Convert.ToHexString(store.Get("m/r/p"u8.ToArray())!.Value.Span),
+            Convert.ToHexString(store.Local().Get("m/r/p"u8.ToArray())!.Value.Span),
             Is.EqualTo("82A44E616D65A161A5436F756E7401")
         );
-        Assert.That(Encoding.UTF8.GetString(store.Get("m/r/j"u8.ToArray())!.Value.Span), Does.StartWith("{"));
+        Assert.That(Encoding.UTF8.GetString(store.Local().Get("m/r/j"u8.ToArray())!.Value.Span), Does.StartWith("{"));
         Assert.That(
-            new[] { packed.Get("p"), await json.GetAsync("j", ReadConsistency.Linearizable) },
+            new[] { await packed.GetAsync("p"), await json.GetAsync("j", ReadConsistency.Linearizable) },
             Is.All.EqualTo(new Item("a", 1))
         );
         Assert.That(() => packed.Get("j"), Refused(LoomErrorCode.UnreadableRecord));
@@ -180,7 +185,7 @@ internal sealed class LoomMapTests
     [Test]
     public async Task A_watch_gives_typed_changes_from_its_call_on()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(1));
         LoomMap<int, string> map = new(store, "m");
         map.AddIndex("length", text => text.Length);
@@ -215,6 +220,7 @@ internal sealed class LoomMapTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task One_permission_on_its_name_covers_a_map()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _, new LoomOptions { PasswordCost = 4 });
@@ -244,9 +250,10 @@ internal sealed class LoomMapTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task What_cannot_work_is_refused_at_once()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<(int, string), int> map = new(store, "m");
         Assert.That(() => new LoomMap<double, int>(store, "m"), Throws.TypeOf<NotSupportedException>());
         Assert.That(() => new LoomMap<int, int>(store, "m/r"), Throws.ArgumentException);
@@ -260,7 +267,7 @@ internal sealed class LoomMapTests
     private static async Task RequireOrderAsync<TKey>(TKey[] ordered)
         where TKey : notnull
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<TKey, int> map = new(store, "m");
         LoomIndex<TKey, TKey, int> index = map.AddIndex("same", i => ordered[i]);
         for (int i = ordered.Length - 1; i >= 0; i--)

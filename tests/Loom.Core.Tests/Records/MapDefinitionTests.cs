@@ -1,5 +1,6 @@
 using Loom.Store.Model;
 using Loom.Store.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -7,6 +8,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>No writer can part an index from its records (X6). These maps are not declared in a host.</summary>
+[OnEachStore]
 internal sealed class MapDefinitionTests
 {
     private static readonly User Ann = new("ann", 30);
@@ -38,7 +40,7 @@ internal sealed class MapDefinitionTests
     [TestCaseSource(nameof(Ways))]
     public async Task A_writer_that_lacks_a_stored_index_cannot_put_and_its_delete_takes_the_entries_along(string way)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, new User("bob", 1));
         (_, LoomIndex<int, int, User> byAge) = Indexed(store);
         ILoomReplica script = BeforeFirstTransaction(store, async () => await byAge.RebuildAsync());
@@ -59,13 +61,13 @@ internal sealed class MapDefinitionTests
         Assert.That(await Plain(store).DropIndexAsync("age"), Is.True);
         Assert.That(store.RawKeys("m/i/"), Is.Empty);
         await Writes[way](script, Plain(script));
-        Assert.That(Plain(store).Get(1), Is.EqualTo(Ann));
+        Assert.That(await Plain(store).GetAsync(1), Is.EqualTo(Ann));
     }
 
     [Test]
     public async Task A_script_cannot_take_the_unique_index_of_a_new_map_out_of_service()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = new(store);
         await people.Map.PutAsync(1, new User("bob", 1));
 
@@ -85,7 +87,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_raw_put_beside_a_typed_one_fails_the_commit_at_once()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         int runs = 0;
         Assert.That(
@@ -102,6 +104,7 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Any_delete_of_a_record_frees_its_values([Values("key", "prefix", "lease", "expiry")] string way)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -125,7 +128,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task Only_the_store_writes_entries_and_a_whole_map_can_be_deleted()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         string entry = store.RawKeys("people/i/email")[0];
 
@@ -142,7 +145,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task Keys_that_only_look_like_those_of_indexes_stop_no_replica()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         byte[][] odd =
         [
             [.. "x/.indexes/"u8],
@@ -172,7 +175,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_corrected_record_is_found_by_its_new_values_and_they_are_taken()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         await store.CorrectAsync("people", 20, """{"Email":"u99","Age":2}""");
 
@@ -189,7 +192,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_correction_that_cannot_be_read_fails_only_the_queries_that_reach_it()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
         await store.CorrectAsync("people", 20, """{"Email":7}""");
 
@@ -201,7 +204,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_changed_selector_is_another_index_and_a_renamed_parameter_is_not()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> first = Plain(store);
         first.AddIndex("email", user => user.Email, unique: true);
         await first.PutAsync(1, new User("Ann", 1));
@@ -230,13 +233,14 @@ internal sealed class MapDefinitionTests
     [TestCase("u => u.Name + \" \" + u.u", "_.Name+\" \"+_.u")]
     [TestCase("u => u.A != null ? !u.B : u.C!.D", "_.A!=null?!_.B:_.C.D")]
     [TestCase("Keys.Of", "Keys.Of")]
+    [Needs(Need.OwnStore)]
     public void The_text_of_a_selector_loses_only_what_cannot_change_its_result(string source, string kept) =>
         Assert.That(IndexLayout.Normalize(source), Is.EqualTo(kept));
 
     [Test]
     public async Task A_query_does_not_pass_over_an_entry_that_its_selector_no_longer_gives()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         int factor = 1;
         LoomMap<int, User> map = Plain(store);
         LoomIndex<int, int, User> byAge = map.AddIndex("age", user => factor * user.Age);
@@ -255,7 +259,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task An_index_on_a_default_that_differs_at_each_read_is_refused_until_that_is_stored()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, Ann);
         LoomMap<int, WithToken> map = new(store, "m");
         LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token);
@@ -266,13 +270,13 @@ internal sealed class MapDefinitionTests
 
         await map.UpdateAsync(1, old => old);
         await byToken.RebuildAsync();
-        Assert.That(await byToken.EqualTo(map.Get(1)!.Token).KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await byToken.EqualTo((await map.GetAsync(1))!.Token).KeysAsync(), Is.EqualTo(new[] { 1 }));
     }
 
     [Test]
     public async Task A_rebuild_lists_all_duplicates_and_queries_find_them()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         string[] emails = ["a", "b", "a", "c", "b", "a"];
         await store.CommitAsync(t =>
             emails
@@ -299,7 +303,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_map_that_gets_a_record_during_the_first_write_is_not_taken_for_new([Values] bool commits)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         ILoomReplica slow = BeforeFirstTransaction(store, async () => await Plain(store).PutAsync(9, Ann));
         (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(slow);
         Assert.That(await Indexed(store).ByAge.CountAsync(), Is.Zero, "an empty map needs no build");
@@ -320,7 +324,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_rebuild_that_a_drop_overtakes_fails_and_leaves_nothing([Values] bool definesAgain)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, Ann);
         bool hasDropped = false;
         ILoomReplica slow = OtherProcess.Of(store, _ =>
@@ -328,7 +332,7 @@ internal sealed class MapDefinitionTests
             if (!hasDropped && store.Entries("m").Length > 0)
             {
                 hasDropped = true;
-                KeyValue definition = store.Range(KeyRange.Prefix("m/.indexes/")).KeyValues[0];
+                KeyValue definition = store.Local().Range(KeyRange.Prefix("m/.indexes/")).KeyValues[0];
                 Outside(() => Plain(store).DropIndexAsync("age"));
                 Outside(() => definesAgain ? store.PutAsync(definition.Key, definition.Value) : Task.CompletedTask);
             }
@@ -342,7 +346,7 @@ internal sealed class MapDefinitionTests
     [Test]
     public async Task A_put_is_one_call_and_reads_nothing([Values] bool hasIndex)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         List<string> calls = [];
         ILoomReplica process = OtherProcess.Of(store, calls.Add);
         LoomMap<int, User> map = hasIndex ? Indexed(process).Map : Plain(process);

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.MapDefinitionTests;
@@ -6,12 +7,14 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Version 1 of a map has ages in years, and version 2 in months. The JSON of both looks the same.</summary>
+[OnEachStore]
 internal sealed class MapVersionTests
 {
     [Test]
+    [Needs(Need.Replica)]
     public async Task An_old_record_is_upgraded_once_by_every_read_and_stays_as_it_is([Values(0, 600)] int notes)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         User years = new("ann", 2, new string('x', notes));
         User months = years with { Age = 24 };
         Revision at = await Plain(store).PutAsync(1, years);
@@ -24,11 +27,11 @@ internal sealed class MapVersionTests
         await using IAsyncEnumerator<LoomChange<int, User>> watch = map.WatchAsync(at).GetAsyncEnumerator();
         await watch.MoveNextAsync();
         User? indexed = (await byMonths.EqualTo(24).FirstOrDefaultAsync())?.Value;
-        Assert.That(new[] { map.Get(1), inCommit, watch.Current.Value, indexed }, Is.All.EqualTo(months));
-        Assert.That(Plain(store).GetRecord(1), Is.EqualTo(new LoomRecord<int, User>(1, years, at)));
+        Assert.That(new[] { await map.GetAsync(1), inCommit, watch.Current.Value, indexed }, Is.All.EqualTo(months));
+        Assert.That(await Plain(store).GetRecordAsync(1), Is.EqualTo(new LoomRecord<int, User>(1, years, at)));
 
         await map.UpdateAsync(1, old => old! with { Age = old.Age + 1 });
-        Assert.That(map.Get(1)!.Age, Is.EqualTo(25));
+        Assert.That((await map.GetAsync(1))!.Age, Is.EqualTo(25));
         Assert.That(await byMonths.All().CountAsync(), Is.EqualTo(1));
         Assert.That(() => Plain(store).Get(1), Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("version 2"));
         Assert.That(async () => await Plain(store).All().KeysAsync(), Refused(LoomErrorCode.OutdatedMap));
@@ -38,26 +41,26 @@ internal sealed class MapVersionTests
     [TestCaseSource(typeof(MapDefinitionTests), nameof(Ways))]
     public async Task An_older_writer_cannot_replace_a_newer_record(string way)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, new User("bob", 1));
         User newer = new("bob", 13);
         ILoomReplica old = BeforeFirstTransaction(store, async () => await Second(store).PutAsync(1, newer));
 
         // The conditional put first meets another revision, and returns null. At the new revision it is refused too.
         await (way == "unchanged" ? Writes[way](old, Plain(old)) : Task.CompletedTask);
-        Revision now = store.Status.Revision;
+        Revision now = store.Local().Status.Revision;
         Assert.That(
             () => way == "unchanged" ? Plain(old).PutIfUnchangedAsync(1, newer, now) : Writes[way](old, Plain(old)),
             Refused(LoomErrorCode.OutdatedMap)
         );
-        Assert.That(Second(store).Get(1), Is.EqualTo(newer));
+        Assert.That(await Second(store).GetAsync(1), Is.EqualTo(newer));
         Assert.That(store.RawKeys(), Has.Length.EqualTo(1));
     }
 
     [Test]
     public async Task An_older_writer_goes_on_with_all_other_records()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> old = Plain(store);
         await Second(store).PutAsync(1, new User(null, 12));
         Assert.That(await old.DeleteAsync(2), Is.False);
@@ -74,9 +77,10 @@ internal sealed class MapVersionTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task The_upgrade_gets_the_version_and_the_bytes_that_were_written()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         byte[] marked = [0xC1, .. "loom-version 2 a"u8];
         LoomMap<int, byte[]> first = new(store, "m");
         LoomMap<int, byte[]> second = new(store, "m");
@@ -86,9 +90,16 @@ internal sealed class MapVersionTests
         await first.PutAsync(1, marked);
         await second.PutAsync(2, "a"u8.ToArray());
 
-        Assert.That(store.Get("m/r/00000000000000000002")!.Value.ToArray(), Is.EqualTo(marked), "a stored format");
-        Assert.That(first.Get(1), Is.EqualTo(marked));
-        Assert.That(new[] { third.Get(1), third.Get(2) }, Is.EqualTo(new byte[][] { [1, .. marked], [2, (byte)'a'] }));
+        Assert.That(
+            store.Local().Get("m/r/00000000000000000002")!.Value.ToArray(),
+            Is.EqualTo(marked),
+            "a stored format"
+        );
+        Assert.That(await first.GetAsync(1), Is.EqualTo(marked));
+        Assert.That(
+            new[] { await third.GetAsync(1), await third.GetAsync(2) },
+            Is.EqualTo(new byte[][] { [1, .. marked], [2, (byte)'a'] })
+        );
         Assert.That(() => second.Get(1), Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains("too old"));
         Assert.That(() => first.SetVersion(2, (_, _) => []), Throws.InvalidOperationException);
     }
@@ -96,14 +107,14 @@ internal sealed class MapVersionTests
     [Test]
     public async Task A_map_that_keeps_writing_the_old_version_loses_nothing_of_either()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> between = Second(store);
         between.KeepWritingVersion(1, LoomSerializer.Json<User>(), user => user with { Age = user.Age / 12 });
         await store.PutAsync("m/r/00000000000000000001", """{"Email":null,"Age":1,"Unknown":7}""");
         await between.UpdateAsync(1, old => old! with { Age = old.Age + 12 });
         await between.PutAsync(2, new User(null, 36));
         Assert.That(await Plain(store).All().SumAsync(user => user.Age), Is.EqualTo(2 + 3));
-        Assert.That(store.Get<string>("m/r/00000000000000000001"), Does.Contain("\"Unknown\":7"));
+        Assert.That(store.Local().Get<string>("m/r/00000000000000000001"), Does.Contain("\"Unknown\":7"));
         Assert.That(
             async () => await between.PutAsync(2, new User(null, 37)),
             Throws.TypeOf<NotSupportedException>().With.Message.Contains("KeepWritingVersion")
@@ -111,8 +122,8 @@ internal sealed class MapVersionTests
 
         await Second(store).UpdateAsync(1, old => old! with { Age = 25 });
         await between.UpdateAsync(1, old => old! with { Age = old.Age + 1 });
-        Assert.That(Second(store).Get(1)!.Age, Is.EqualTo(26), "a record never goes back");
-        Assert.That(store.Get("m/r/00000000000000000001")!.Value.Span.IndexOf("Unknown"u8), Is.Negative);
+        Assert.That((await Second(store).GetAsync(1))!.Age, Is.EqualTo(26), "a record never goes back");
+        Assert.That(store.Local().Get("m/r/00000000000000000001")!.Value.Span.IndexOf("Unknown"u8), Is.Negative);
         Assert.That(
             () => Plain(store).KeepWritingVersion(1, LoomSerializer.Json<User>(), user => user),
             Throws.InvalidOperationException

@@ -1,16 +1,18 @@
 using System.Text.Json.Serialization;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Goal: a query or an index that is written from habit is right, or is refused with advice that works.</summary>
+[OnEachStore]
 internal sealed class QueryHabitTests
 {
     [Test]
     public async Task Pages_in_a_transaction_do_not_meet_a_record_again_that_the_loop_has_moved()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> prices = store.Map<int, int>("prices");
         LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
         await store.CommitAsync(t => Enumerable.Range(0, 25).ToList().ForEach(key => t.Put(prices, key, key)));
@@ -39,7 +41,7 @@ internal sealed class QueryHabitTests
         [Values] bool usesIndex
     )
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> prices = store.Map<int, int>("prices");
         LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
         LoomQuery<int, int> query = usesIndex ? byPrice.All() : prices.All();
@@ -60,9 +62,32 @@ internal sealed class QueryHabitTests
     }
 
     [Test]
+    public async Task A_cursor_is_only_a_place_and_shows_no_deleted_or_hidden_record([Values] bool byIndex)
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, string> posts = store.Map<int, string>("posts");
+        LoomIndex<string, int, string> byState = posts.AddIndex("state", state => state);
+        await Task.WhenAll(Enumerable.Range(1, 4).Select(id => posts.PutAsync(id, "public")));
+        LoomQuery<int, string> shown = byIndex
+            ? byState.EqualTo("public")
+            : posts.All().Where(state => state == "public");
+        LoomPage<int, string> first = await shown.ToPageAsync(1);
+
+        await posts.DeleteAsync(2);
+        await posts.PutAsync(3, "private");
+
+        Assert.That(await NextKeysAsync(shown), Is.EqualTo([4]));
+        Assert.That(await NextKeysAsync(shown.AtRevision(first.Revision)), Is.EqualTo([2, 3, 4]));
+        Assert.That((await shown.ToPageAsync(1)).NextCursor, Is.EqualTo(first.NextCursor), "it holds no revision");
+
+        async Task<int[]> NextKeysAsync(LoomQuery<int, string> query) =>
+            [.. (await query.ToPageAsync(5, first.NextCursor)).Items.Select(post => post.Key)];
+    }
+
+    [Test]
     public async Task A_cursor_of_the_other_direction_is_refused()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = store.Map<int, int>("m");
         await map.PutAsync(1, 1);
         await map.PutAsync(2, 2);
@@ -75,7 +100,7 @@ internal sealed class QueryHabitTests
     [Test]
     public async Task A_selector_of_a_member_that_is_not_stored_is_refused()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
         loans.AddIndex("hint", loan => loan.Hint);
 
@@ -89,7 +114,7 @@ internal sealed class QueryHabitTests
     [Test]
     public async Task The_advice_for_null_and_for_an_anonymous_type_works()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
         LoomIndex<string, int, Loan> byReturn = loans.AddIndex("returned", loan => loan.Returned!);
         Assert.That(
@@ -111,7 +136,7 @@ internal sealed class QueryHabitTests
     [Test]
     public async Task A_transaction_writes_a_fenced_map_only_under_its_fence()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         FencedStore fence = new(store, new FencingToken(0, await store.PutAsync("lock", 1), "lock"u8.ToArray()));
         LoomMap<int, int> map = store.Map<int, int>("m").WithFence(fence);
         Func<LoomTransaction, Task>[] writes =

@@ -2,12 +2,14 @@ using System.ComponentModel.DataAnnotations.Schema;
 using System.Text.Json.Serialization;
 using Loom.Jobs;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
 
 /// <summary>The samples of the pages on records, compiled and run. Each page must hold the very lines between the marks.</summary>
+[OnEachStore(QuickOnClient = true)]
 internal sealed partial class RecordsSampleTests
 {
     private const string RecordsPage = "docs/embed/records.md";
@@ -19,7 +21,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task A_map_is_written_read_and_watched()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: records-first
         // using Loom;
@@ -72,7 +74,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task Indexes_find_count_and_refuse_records()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Orders orders = new(store);
 
         // sample: index-first
@@ -129,7 +131,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task An_index_of_two_properties()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: index-composite
         LoomMap<long, Order> archive = store.Map<long, Order>("archive");
@@ -151,7 +153,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task Only_one_of_two_transfers_gets_the_money()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: transfer
         // using Loom;
@@ -182,6 +184,7 @@ internal sealed partial class RecordsSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_transaction_with_an_id_is_safe_to_repeat()
     {
         await using LoomTestCluster cluster = new();
@@ -222,7 +225,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task An_order_and_its_job_are_one_transaction_and_a_stale_edit_is_refused()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Orders orders = new(store);
         await store.PutAsync("stock/apple", new Item("apple", 10));
 
@@ -244,7 +247,7 @@ internal sealed partial class RecordsSampleTests
             shipping.Enqueue(t, "2 apples", new JobOptions { Kind = "ship", Id = $"order-{id}" });
         });
         // end
-        Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(8));
+        Assert.That(store.Local().Get<Item>("stock/apple")!.Count, Is.EqualTo(8));
         Assert.That(await shipping.GetAsync($"order-{id}"), Is.Not.Null);
 
         // sample: etag
@@ -261,7 +264,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task An_old_server_keeps_a_new_property()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: two-versions
         LoomMap<int, OldCustomer> oldServer = store.Map<int, OldCustomer>("customers");
@@ -283,7 +286,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task A_new_version_converts_old_records()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: version
         LoomMap<string, Item> oldPantry = new(store, "pantry"); // version 1 counts dozens
@@ -306,7 +309,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public async Task Keys_of_tuples_and_of_own_types()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: tuple-keys
         LoomMap<(long Article, int Number), string> comments = store.Map<(long, int), string>("comments");
@@ -325,28 +328,28 @@ internal sealed partial class RecordsSampleTests
         LoomKeyTypes.Register<Sku, string>(sku => sku.Text, Sku.Parse);
         // end
         await store.Map<Sku, int>("skus").PutAsync(Sku.Parse("a-1"), 3);
-        Assert.That(store.Map<string, int>("skus").Get("A-1"), Is.EqualTo(3));
+        Assert.That(await store.Map<string, int>("skus").GetAsync("A-1"), Is.EqualTo(3));
 
         await store.Map<long, string>("names").PutAsync(7, "Ann");
-        Assert.That(store.Map<CustomerId, string>("names").Get(new CustomerId(7)), Is.EqualTo("Ann"));
-        Assert.That(store.Map<OrderId, string>("notes").Get(new OrderId(Guid.Empty)), Is.Null);
+        Assert.That(await store.Map<CustomerId, string>("names").GetAsync(new CustomerId(7)), Is.EqualTo("Ann"));
+        Assert.That(await store.Map<OrderId, string>("notes").GetAsync(new OrderId(Guid.Empty)), Is.Null);
     }
 
     [Test]
     public async Task The_entity_is_stored_as_the_page_says()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Basket basket = new("ann");
         basket.Add(new("apple", 2));
         await store.PutAsync("basket", basket);
         string page = await File.ReadAllTextAsync(Path.Combine(TestRun.Repository, RecordsPage));
-        Assert.That(page, Does.Contain($"`{store.Get<string>("basket")}`"));
+        Assert.That(page, Does.Contain($"`{store.Local().Get<string>("basket")}`"));
     }
 
     [Test]
     public async Task A_coupon_is_redeemed_once()
     {
-        await using LoomStore store = Loom.TestSupport.ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("coupon/7", 100);
 
         Assert.That(await Task.WhenAll(RedeemAsync(), RedeemAsync()), Is.EquivalentTo([true, false]));

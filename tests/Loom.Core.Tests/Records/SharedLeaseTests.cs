@@ -2,6 +2,7 @@ using Loom.Jobs;
 using Loom.Store.Model;
 using Loom.Store.State;
 using Loom.Store.Tests.Hosting;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -9,6 +10,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Goal: the number of leases follows the live keys, no key expires early, and locks and workers have a reserve.</summary>
+[OnEachStore]
 internal sealed class SharedLeaseTests
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
@@ -17,7 +19,7 @@ internal sealed class SharedLeaseTests
     [Category(Tier.Slow)]
     public async Task Six_thousand_processes_that_overwrite_one_key_leave_one_lease()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         for (int i = 0; i < 6000; i++)
         {
             await OtherProcess.Of(store).PutAsync("heartbeat", i, Day);
@@ -29,7 +31,7 @@ internal sealed class SharedLeaseTests
     [Test]
     public async Task A_lease_ends_however_its_last_key_leaves([Range(0, 3)] int way)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("k/1", 1, Day);
         await store.PutAsync("k/2", 1, Day);
         await store.DeleteAsync("k/1");
@@ -49,6 +51,7 @@ internal sealed class SharedLeaseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_lease_stays_if_one_transaction_takes_its_last_key_and_gives_it_another()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -67,6 +70,7 @@ internal sealed class SharedLeaseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_lease_whose_put_never_came_ends_after_a_minute_and_one_of_etcds_kind_stays()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -84,6 +88,7 @@ internal sealed class SharedLeaseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_first_key_that_comes_late_neither_shortens_nor_lengthens_the_lease()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -100,6 +105,7 @@ internal sealed class SharedLeaseTests
 
     /// <summary>Method: before each try of the write, another call of the process puts and deletes a key with the same time.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_put_succeeds_although_other_calls_end_each_lease_that_it_shares([Values] bool inTransaction)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -128,6 +134,7 @@ internal sealed class SharedLeaseTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_update_runs_again_if_the_lease_that_it_has_read_ends_meanwhile()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -147,17 +154,18 @@ internal sealed class SharedLeaseTests
     [Test]
     public async Task A_job_completes_with_a_put_whose_known_lease_has_ended()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("brief", 1, Day);
         await store.DeleteAsync("brief");
 
         await RunOneJobAsync(store, (job, ct) => job.CompleteAsync(t => t.Put("receipt", 1, Day), ct));
 
-        Assert.That(store.Get("receipt")?.Lease, Is.Not.Null.And.Not.EqualTo(LeaseId.None));
+        Assert.That(store.Local().Get("receipt")?.Lease, Is.Not.Null.And.Not.EqualTo(LeaseId.None));
     }
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task At_the_limit_puts_are_refused_and_locks_and_workers_go_on()
     {
         WarningLines log = new();
@@ -193,9 +201,9 @@ internal sealed class SharedLeaseTests
             );
     }
 
-    private static async Task<int> CountAsync(LoomStore store) => (await store.Leases.ListAsync()).Ids.Count;
+    private static async Task<int> CountAsync(ILoomStore store) => (await store.Leases.ListAsync()).Ids.Count;
 
-    private static async Task RunOneJobAsync(LoomStore store, Func<JobContext, CancellationToken, Task> handler)
+    private static async Task RunOneJobAsync(ILoomStore store, Func<JobContext, CancellationToken, Task> handler)
     {
         JobQueue queue = new(store, "q");
         await queue.EnqueueAsync("", new JobOptions { Kind = "k", MaxAttempts = 1 });

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -5,6 +6,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>What the callers of one process share: leases, blocks of ids, and the order of their writes to a key.</summary>
+[OnEachStore]
 internal sealed class SharedStateTests
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
@@ -13,7 +15,7 @@ internal sealed class SharedStateTests
     [Category(Tier.Slow)]
     public async Task Views_of_one_user_share_leases_and_ids([Values] bool usesAuth)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         if (usesAuth)
         {
             await EnableUsersAsync(store);
@@ -35,7 +37,7 @@ internal sealed class SharedStateTests
     [Category(Tier.Slow)]
     public async Task A_user_gets_nothing_that_other_rights_have_reserved()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await EnableUsersAsync(store);
         ILoomStore Of(string user) => store.As(LoomIdentity.FromUser(user));
         await Of("ann").PutAsync("ann/a", 1, Day);
@@ -51,7 +53,7 @@ internal sealed class SharedStateTests
         Assert.That(async () => await Of("ann").NextIdAsync("ann/ids"), Refused(LoomErrorCode.PermissionDenied));
     }
 
-    private static async Task EnableUsersAsync(LoomStore store)
+    private static async Task EnableUsersAsync(ILoomStore store)
     {
         foreach (string name in (string[])["root", "ann", "bob"])
         {

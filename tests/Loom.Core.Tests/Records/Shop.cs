@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using NUnit.Framework.Constraints;
@@ -41,16 +42,17 @@ internal static class Shop
     }
 
     /// <summary>All keys but those of the definitions of maps, which outlive the records.</summary>
-    public static string[] RawKeys(this ILoomReplica store, string prefix = "") =>
+    public static string[] RawKeys(this ILoomStore store, string prefix = "") =>
         [
             .. store
+                .Local()
                 .Range(new RangeQuery(KeyRange.Prefix(prefix)))
                 .KeyValues.Select(p => Encoding.UTF8.GetString(p.Key.Span))
                 .Where(key => !key.Contains("/.indexes/") && !key.EndsWith("/.version", StringComparison.Ordinal)),
         ];
 
     /// <summary>The stored entries of a map, each as <c>index=value</c>.</summary>
-    public static string[] Entries(this ILoomReplica store, string map) =>
+    public static string[] Entries(this ILoomStore store, string map) =>
         [
             .. from key in store.RawKeys($"{map}/i/")
             let parts = key[(map.Length + 3)..].Split('/', 2)
@@ -90,7 +92,7 @@ internal static class Shop
     }
 
     /// <summary>Runs an action once, right before the next transaction of a process.</summary>
-    public static ILoomReplica BeforeFirstTransaction(ILoomReplica store, Func<Task> action)
+    public static ILoomReplica BeforeFirstTransaction(ILoomStore store, Func<Task> action)
     {
         int calls = 0;
         return OtherProcess.Of(store, call =>
@@ -106,7 +108,7 @@ internal static class Shop
 /// <summary>A map with two indexes, as one process has it.</summary>
 internal sealed class People
 {
-    public People(ILoomReplica store)
+    public People(ILoomStore store)
     {
         Store = store;
         Map = new LoomMap<int, User>(store, "people");
@@ -114,7 +116,7 @@ internal sealed class People
         ByAge = Map.AddIndex("age", user => user.Age);
     }
 
-    public ILoomReplica Store { get; }
+    public ILoomStore Store { get; }
 
     public LoomMap<int, User> Map { get; }
 
@@ -123,7 +125,7 @@ internal sealed class People
     public LoomIndex<int, int, User> ByAge { get; }
 
     /// <summary>The key "n" is 1. The records 10 to 50 have the age 1.</summary>
-    public static async Task<People> FillAsync(ILoomReplica store)
+    public static async Task<People> FillAsync(ILoomStore store)
     {
         People people = new(store);
         await store.PutAsync("n", 1);
@@ -137,12 +139,12 @@ internal sealed class People
 }
 
 /// <summary>The same store as another process has it: with its own queues, leases and blocks of ids.</summary>
-internal sealed class OtherProcess(ILoomReplica store, Action<string>? before) : ForwardingStore(store)
+internal sealed class OtherProcess(ILoomStore store, Action<string>? before) : ForwardingStore(store.Local())
 {
     /// <summary>If not 0, a range read returns the keys as of this revision, until the next barrier or transaction.</summary>
     public long BehindAt { get; set; }
 
-    public static ILoomReplica Of(ILoomReplica store, Action<string>? before = null) => new OtherProcess(store, before);
+    public static ILoomReplica Of(ILoomStore store, Action<string>? before = null) => new OtherProcess(store, before);
 
     public override RangeResult Range(RangeQuery query) => AsIfBehind(base.Range(Behind(query)));
 

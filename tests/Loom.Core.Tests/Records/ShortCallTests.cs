@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Text;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Calls that compile in more than one way do what their caller means.</summary>
+[OnEachStore]
 internal sealed class ShortCallTests
 {
     private static readonly byte[] Key = [(byte)'k'];
@@ -18,13 +20,13 @@ internal sealed class ShortCallTests
     [TestCase("\"a\"", "\"a\"")]
     public async Task Text_is_stored_as_it_is_and_comes_back(string text, string stored)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("k", text);
         await store.TransactAsync(t => t.When(Conditions.Value("k") == text).Put("copy", text));
 
         foreach (string key in (string[])["k", "copy"])
         {
-            Assert.That(Encoding.UTF8.GetString(store.Get(key)!.Value.Span), Is.EqualTo(stored));
+            Assert.That(Encoding.UTF8.GetString(store.Local().Get(key)!.Value.Span), Is.EqualTo(stored));
             Assert.That(await store.GetAsync<string>(key), Is.EqualTo(text));
         }
     }
@@ -33,15 +35,15 @@ internal sealed class ShortCallTests
     [TestCase("\"a\", \"b\"")]
     public async Task The_text_of_another_client_keeps_its_quotes_and_escapes(string stored)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync(Key, Encoding.UTF8.GetBytes(stored), CancellationToken.None);
-        Assert.That(store.Get<string>("k"), Is.EqualTo(stored));
+        Assert.That(store.Local().Get<string>("k"), Is.EqualTo(stored));
     }
 
     [Test]
     public async Task Bytes_of_every_kind_are_stored_as_they_are()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         byte[] value = [0, 255];
         await store.PutAsync("array", value);
         await store.PutAsync("memory", value.AsMemory());
@@ -55,7 +57,7 @@ internal sealed class ShortCallTests
     [Test]
     public async Task A_key_is_never_taken_as_a_prefix()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Revision first = await store.PutAsync("k/1", 1);
         await store.PutAsync("k", 2);
 
@@ -69,7 +71,7 @@ internal sealed class ShortCallTests
     [Test]
     public async Task A_record_of_a_map_and_a_fenced_value_end_with_their_lease()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> users = new(store, "users");
         users.AddIndex("age", user => user.Age);
         LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromHours(1));
@@ -86,6 +88,7 @@ internal sealed class ShortCallTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_read_that_names_no_consistency_is_never_stale()
     {
         await using LoomTestCluster cluster = new();
@@ -115,6 +118,7 @@ internal sealed class ShortCallTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_revision_and_a_member_id_take_the_formats_of_numbers() =>
         Assert.That(
             string.Create(
@@ -130,6 +134,7 @@ internal sealed class ShortCallTests
     [TestCase(LoomErrorCode.NoSpace, WriteOutcome.Unknown, false)]
     [TestCase(LoomErrorCode.NoSpace, WriteOutcome.NotApplied, false)]
     [TestCase(LoomErrorCode.Stopped, WriteOutcome.Unknown, false)]
+    [Needs(Need.OwnStore)]
     public void An_exception_begins_with_its_code_and_says_whether_to_try_again(
         LoomErrorCode code,
         WriteOutcome outcome,

@@ -1,10 +1,11 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Runs the first sample of the guide on subscriptions. The others are those of samples/Postgres.</summary>
+[OnEachStore]
 internal sealed class SubscriptionSampleTests
 {
     private static readonly SampleConsole Console = new();
@@ -12,7 +13,7 @@ internal sealed class SubscriptionSampleTests
     [Test]
     public async Task A_subscription_gets_a_copy_and_then_the_changes()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         LoomMap<long, string> names = test.Store.Map<long, string>("names");
         await names.PutAsync(1, "Ann");
         await names.PutAsync(2, "Bob");

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Jobs;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using NUnit.Framework;
@@ -7,6 +8,7 @@ using NUnit.Framework;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Text and bytes come back as they were written.</summary>
+[OnEachStore]
 internal sealed class TextAndBytesTests
 {
     private static readonly byte[] Abc = [.. "abc"u8];
@@ -14,17 +16,17 @@ internal sealed class TextAndBytesTests
     [Test]
     public async Task Bytes_of_every_type_are_stored_as_they_are()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("a", Abc);
-        await store.PutAsync("b", store.Get("a")?.Value);
+        await store.PutAsync("b", store.Local().Get("a")?.Value);
         await store.PutAsync("c", (Memory<byte>?)Abc);
         await store.PutAsync("d", (ArraySegment<byte>?)Abc);
         await store.PutAsync("e", (ReadOnlyMemory<byte>)Abc);
 
         foreach (string key in (string[])["a", "b", "c", "d", "e"])
         {
-            Assert.That(store.Get<byte[]>(key), Is.EqualTo(Abc), key);
-            Assert.That(store.Get<ReadOnlyMemory<byte>?>(key)?.ToArray(), Is.EqualTo(Abc), key);
+            Assert.That(store.Local().Get<byte[]>(key), Is.EqualTo(Abc), key);
+            Assert.That(store.Local().Get<ReadOnlyMemory<byte>?>(key)?.ToArray(), Is.EqualTo(Abc), key);
         }
     }
 
@@ -32,7 +34,7 @@ internal sealed class TextAndBytesTests
     [TestCase("\"YWJj\"")]
     public async Task The_bytes_of_a_job_are_read_as_every_type_of_bytes(string stored)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         JobQueue jobs = new(store, "q");
         byte[] payload = Encoding.UTF8.GetBytes(stored);
         await jobs.EnqueuePlainAsync(payload.AsMemory());
@@ -53,10 +55,10 @@ internal sealed class TextAndBytesTests
     [TestCase("\"\\ud800\"")]
     public async Task Text_in_quotes_is_the_same_on_every_path(string text)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Revision at = await store.PutAsync("c/k", text);
 
-        Assert.That(store.Get<byte[]>("c/k"), Is.EqualTo(Encoding.UTF8.GetBytes(text)));
+        Assert.That(store.Local().Get<byte[]>("c/k"), Is.EqualTo(Encoding.UTF8.GetBytes(text)));
         Assert.That(await store.UpdateAsync<string>("c/k", old => old), Is.EqualTo(text));
         Assert.That(await store.GetAsync<string>("c/k"), Is.EqualTo(text));
         await using IAsyncEnumerator<LoomChange<string, string>> watch = store
@@ -73,7 +75,7 @@ internal sealed class TextAndBytesTests
     [Test]
     public async Task The_quotes_of_another_client_survive_an_update_that_changes_nothing_and_reach_the_configuration()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("c/k", "\"33a64df5\""u8.ToArray());
 
         await store.UpdateAsync<string>("c/k", old => old);
@@ -83,13 +85,13 @@ internal sealed class TextAndBytesTests
             new ConfigurationBuilder().AddLoom(store, "c/").Build();
         Assert.That(configuration["k"], Is.EqualTo("\"33a64df5\""));
         await store.UpdateAsync<string>("c/k", _ => "new");
-        Assert.That(store.Get<string>("c/k"), Is.EqualTo("new"));
+        Assert.That(store.Local().Get<string>("c/k"), Is.EqualTo("new"));
     }
 
     [Test]
     public async Task A_cancellation_token_is_no_value()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Func<Task>[] calls =
         [
             async () => await store.PutAsync("k", CancellationToken.None),
@@ -104,6 +106,7 @@ internal sealed class TextAndBytesTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void The_JSON_of_a_member_id_is_its_value()
     {
         ILoomSerializer<MemberId> json = LoomSerializer.Json<MemberId>();

@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Store.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -7,11 +8,13 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Puts with a time to live. Times are days, so that the speed of the machine does not count.</summary>
+[OnEachStore]
 internal sealed class TimeToLiveTests
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_record_goes_with_its_entries_and_not_before_its_time()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -39,10 +42,11 @@ internal sealed class TimeToLiveTests
     // The tooltip of PutAsync and the pages give these figures. The test store has no margin for clocks, so the test
     // moves it by the time that a real leader counts.
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_time_to_live_of_100_seconds_lasts_110_to_113([Values(0, 1, 2)] int way)
     {
-        await using Loom.Testing.LoomTestStore test = new();
-        LoomStore store = test.Store;
+        await using SuiteStore test = new();
+        ILoomStore store = test.Store;
         TimeSpan asked = TimeSpan.FromSeconds(100);
 
         // The last way finds a known lease with the longest time that it may share.
@@ -50,15 +54,16 @@ internal sealed class TimeToLiveTests
         await (way == 1 ? store.CommitAsync(t => t.Put("k", 1, asked)) : store.PutAsync("k", 1, asked));
 
         await test.AdvanceAsync(CountedByLeader(110));
-        Assert.That(store.Get("k"), Is.Not.Null);
+        Assert.That(store.Local().Get("k"), Is.Not.Null);
         await test.AdvanceAsync(CountedByLeader(3));
-        Assert.That(store.Get("k"), Is.Null);
+        Assert.That(store.Local().Get("k"), Is.Null);
 
         static TimeSpan CountedByLeader(int seconds) =>
             TimeSpan.FromTicks(ClusterTime.AtLeast(seconds * TimeSpan.TicksPerSecond));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_later_put_does_not_get_a_lease_that_ends_too_early()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -76,7 +81,7 @@ internal sealed class TimeToLiveTests
     [Test]
     public async Task Puts_share_leases_of_bounded_size()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         for (int i = 0; i <= SharedLeases.MaxPuts; i++)
         {
             await store.PutAsync($"same/{i}", i, Day);
@@ -94,6 +99,7 @@ internal sealed class TimeToLiveTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_user_updates_its_record_whatever_else_was_put_with_the_same_time([Values] bool inMap)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -131,6 +137,7 @@ internal sealed class TimeToLiveTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_lease_that_was_revoked_or_never_confirmed_is_not_used_again()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -6,12 +7,13 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>String keys and typed values on the store.</summary>
+[OnEachStore]
 internal sealed class TypedStoreTests
 {
     [Test]
     public async Task A_value_is_plain_JSON_with_and_without_reflection()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         Item item = new("äpfel", 3);
         string longKey = new('k', 2000);
         Revision at = await store.PutAsync("a", new Item("apple", 3));
@@ -20,17 +22,25 @@ internal sealed class TypedStoreTests
         await store.PutAsync("tuple", (1, "x"));
 
         Assert.That(
-            Encoding.UTF8.GetString(store.Get("a"u8.ToArray())!.Value.Span),
+            Encoding.UTF8.GetString(store.Local().Get("a"u8.ToArray())!.Value.Span),
             Is.EqualTo("""{"Name":"apple","Count":3}""")
         );
-        Assert.That(store.GetRecord<Item>("a"), Is.EqualTo(new LoomRecord<string, Item>("a", new("apple", 3), at)));
-        Assert.That(store.Get<Item>(longKey), Is.EqualTo(item));
+        Assert.That(
+            store.Local().GetRecord<Item>("a"),
+            Is.EqualTo(new LoomRecord<string, Item>("a", new("apple", 3), at))
+        );
+        Assert.That(store.Local().Get<Item>(longKey), Is.EqualTo(item));
         Assert.That(await store.GetAsync<Item>(longKey, ReadConsistency.Linearizable), Is.EqualTo(item));
-        Assert.That(store.Get("bytes"u8.ToArray())!.Value.ToArray(), Is.EqualTo(new byte[] { 0xFF, 0 }));
-        Assert.That(store.Get<(int, string)>("tuple"), Is.EqualTo((1, "x")));
+        Assert.That(store.Local().Get("bytes"u8.ToArray())!.Value.ToArray(), Is.EqualTo(new byte[] { 0xFF, 0 }));
+        Assert.That(store.Local().Get<(int, string)>("tuple"), Is.EqualTo((1, "x")));
         Assert.That((await store.DeleteAsync("a"), await store.DeleteAsync("a")), Is.EqualTo((true, false)));
         Assert.That(
-            new object?[] { store.Get<Item>("a"), store.Get<int?>("a"), store.GetRecord<int>("a") },
+            new object?[]
+            {
+                store.Local().Get<Item>("a"),
+                store.Local().Get<int?>("a"),
+                store.Local().GetRecord<int>("a"),
+            },
             Is.All.Null
         );
     }
@@ -38,12 +48,12 @@ internal sealed class TypedStoreTests
     [Test]
     public async Task Bad_input_is_refused_and_changes_nothing()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("text", "hello");
         Revision last = await store.PutAsync("most", long.MaxValue);
 
         Assert.That(
-            () => store.Get<Item>("text"),
+            () => store.Local().Get<Item>("text"),
             Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains("'text'")
         );
         Assert.That(async () => await store.IncrementAsync("text", 1), Refused(LoomErrorCode.UnreadableRecord));
@@ -52,19 +62,19 @@ internal sealed class TypedStoreTests
         Assert.That(async () => await store.PutAsync("\ud800", 1), Throws.InstanceOf<ArgumentException>());
         Assert.That(async () => await store.PutAsync("a", 1, TimeSpan.Zero), Throws.InstanceOf<ArgumentException>());
         Assert.That(async () => await store.PutAsync("a", 1, TimeSpan.MaxValue), Refused(LoomErrorCode.LeaseTooLong));
-        Assert.That(store.Status.Revision, Is.EqualTo(last));
+        Assert.That(store.Local().Status.Revision, Is.EqualTo(last));
     }
 
     [Test]
     public async Task A_record_of_another_type_is_not_overwritten_and_a_new_parameter_with_a_default_reads_old_records()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("note", new { Text = "hi" });
         Assert.That(
             async () => await store.UpdateAsync<Item>("note", old => old),
             Refused(LoomErrorCode.UnreadableRecord)
         );
-        Assert.That(store.Get<Note>("note"), Is.EqualTo(new Note("hi")));
+        Assert.That(store.Local().Get<Note>("note"), Is.EqualTo(new Note("hi")));
     }
 
     private sealed record Note(string Text, int Stars = 3);
@@ -72,7 +82,7 @@ internal sealed class TypedStoreTests
     [Test]
     public async Task Ids_are_unique_between_processes_and_cost_one_write_for_each_block()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         ILoomStore[] processes = [store, OtherProcess.Of(store)];
 
         long[] ids = await Task.WhenAll(
@@ -80,12 +90,13 @@ internal sealed class TypedStoreTests
         );
 
         Assert.That(ids.Order(), Is.EqualTo(Enumerable.Range(1, 1000)));
-        Assert.That(store.Get("ids"u8.ToArray())!.Version, Is.EqualTo(10));
+        Assert.That(store.Local().Get("ids"u8.ToArray())!.Version, Is.EqualTo(10));
         Assert.That(await store.NextIdAsync("ids", blockSize: 1), Is.EqualTo(1001));
         Assert.That(await processes[1].NextIdAsync("ids", blockSize: 1), Is.EqualTo(1002));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_block_whose_answer_was_lost_is_never_given_out()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -98,7 +109,7 @@ internal sealed class TypedStoreTests
     [Test]
     public async Task Every_write_under_a_fence_works_until_the_lock_is_lost_and_then_changes_nothing()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         FencedStore fence = new(store, new FencingToken(0, await store.PutAsync("lock", 1), "lock"u8.ToArray()));
         LoomMap<int, User> indexed = new(store, "indexed");
         LoomIndex<int, int, User> byAge = indexed.AddIndex("age", user => user.Age);
@@ -119,19 +130,19 @@ internal sealed class TypedStoreTests
         ];
         foreach (Func<Task> write in writes)
         {
-            Revision before = store.Status.Revision;
+            Revision before = store.Local().Status.Revision;
             await write();
-            Assert.That(store.Status.Revision, Is.GreaterThan(before));
+            Assert.That(store.Local().Status.Revision, Is.GreaterThan(before));
         }
 
         Assert.That(await byAge.EqualTo(3).KeysAsync(), Is.EqualTo(new[] { 1 }));
         await store.DeleteAsync("lock");
-        Revision last = store.Status.Revision;
+        Revision last = store.Local().Status.Revision;
         foreach (Func<Task> write in writes)
         {
             Assert.That(async () => await write(), Throws.TypeOf<FenceLostException>());
         }
 
-        Assert.That(store.Status.Revision, Is.EqualTo(last));
+        Assert.That(store.Local().Status.Revision, Is.EqualTo(last));
     }
 }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Loom.Store.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using MessagePack;
 using NUnit.Framework;
@@ -11,6 +12,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>A newer version has stored members that the types here lack. Their names begin with X.</summary>
+[OnEachStore]
 public sealed partial class UnknownMemberTests
 {
     private const string Key = "m/r/k";
@@ -95,6 +97,7 @@ public sealed partial class UnknownMemberTests
     private static IEnumerable<string> Kinds => Changes.Keys;
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Each_kind_of_update_keeps_all_unknown_members(
         [ValueSource(nameof(Ways))] string way,
         [Values] bool hasContext,
@@ -124,7 +127,7 @@ public sealed partial class UnknownMemberTests
     [TestCaseSource(nameof(Kinds))]
     public async Task An_unknown_member_stays_with_its_object_or_the_update_is_refused(string kind)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync(Key, Stored);
         (Func<Site, Site> change, string? parts) = Changes[kind];
         if (parts is null)
@@ -133,12 +136,12 @@ public sealed partial class UnknownMemberTests
                 async () => await store.UpdateAsync<Site>(Key, old => change(old!)),
                 Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("'X', which Part")
             );
-            Assert.That(store.Get<string>(Key), Is.EqualTo(Stored));
+            Assert.That(store.Local().Get<string>(Key), Is.EqualTo(Stored));
             return;
         }
 
         await store.UpdateAsync<Site>(Key, old => change(old!));
-        JsonNode site = JsonNode.Parse(store.Get<string>(Key)!)!;
+        JsonNode site = JsonNode.Parse(store.Local().Get<string>(Key)!)!;
         JsonNode?[] all =
         [
             site["Main"],
@@ -153,12 +156,13 @@ public sealed partial class UnknownMemberTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task A_put_without_a_read_or_after_a_delete_replaces_the_whole_record([Range(0, 3)] int way)
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<string, Site> map = new(store, "m");
         await store.PutAsync(Key, Stored);
-        Site site = map.Get("k")!;
+        Site site = (await map.GetAsync("k"))!;
         await (
             way switch
             {
@@ -172,13 +176,13 @@ public sealed partial class UnknownMemberTests
                 }),
             }
         );
-        Assert.That(store.Get<string>(Key), Does.Not.Contain("X"));
+        Assert.That(store.Local().Get<string>(Key), Does.Not.Contain("X"));
     }
 
     [Test]
     public async Task A_put_whose_condition_fails_reports_that_and_no_unknown_member()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<string, Site> map = new(store, "m");
         Site other = new(1, null, null, [new("n")], []);
         Revision old = await map.PutAsync("k", other);
@@ -187,6 +191,7 @@ public sealed partial class UnknownMemberTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void What_a_type_reads_in_any_way_does_not_come_back()
     {
         JsonSerializerOptions web = new(JsonSerializerDefaults.Web);
@@ -204,6 +209,7 @@ public sealed partial class UnknownMemberTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_getter_that_throws_on_the_old_value_does_not_stop_its_repair() =>
         Assert.That(
             Update(LoomSerializer.Json<Renamed>(), """{"X":1}""", _ => new() { Name = "a" }),
@@ -211,6 +217,7 @@ public sealed partial class UnknownMemberTests
         );
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Elements_that_differ_only_in_unknown_members_are_not_confused()
     {
         const string twins = """[{"Name":"a","X":1},{"Name":"a","X":2}]""";
@@ -226,6 +233,7 @@ public sealed partial class UnknownMemberTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_derived_value_keeps_its_members_and_gives_none_to_another_type()
     {
         const string disk = """{"$type":"disk","Size":1,"X":1}""";
@@ -240,6 +248,7 @@ public sealed partial class UnknownMemberTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Json_with_references_is_refused_only_if_it_has_unknown_members()
     {
         ILoomSerializer<List<Renamed>> json = LoomSerializer.Json<List<Renamed>>(
@@ -254,9 +263,10 @@ public sealed partial class UnknownMemberTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task MessagePack_refuses_an_update_that_would_lose_a_member()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await Packed<Item[]>(store).PutAsync("named", [new("a", 1)]);
         await Packed<SerializerTests.Numbered>(store).PutAsync("numbered", new("a"));
         await Packed<Part[]>(store).PutAsync("older", [new("a")]);

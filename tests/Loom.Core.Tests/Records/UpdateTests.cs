@@ -1,4 +1,5 @@
 using Loom.Store.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -6,11 +7,13 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Updates: one call, applied once, and without a storm of failed transactions.</summary>
+[OnEachStore]
 internal sealed class UpdateTests
 {
     /// <summary>On a real node, where a write takes long enough for callers to meet. The log counts the attempts.</summary>
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_thousand_increments_of_one_key_by_a_hundred_callers_take_at_most_1100_transactions()
     {
         string directory = Directory.CreateTempSubdirectory("loom-typed-").FullName;
@@ -70,6 +73,7 @@ internal sealed class UpdateTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_update_that_another_process_overtakes_runs_again_on_the_new_value([Values] bool deduplicates)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -81,6 +85,7 @@ internal sealed class UpdateTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task An_unknown_outcome_reaches_the_caller_and_the_function_is_applied_once([Range(0, 2)] int way)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -106,7 +111,7 @@ internal sealed class UpdateTests
     [Test]
     public async Task A_replica_that_is_behind_does_not_decide_against_a_write()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         ILoomStore behind = OtherProcess.Of(store);
         LoomMap<int, User> users = new(behind, "users");
         users.AddIndex("email", user => user.Email, unique: true);
@@ -127,13 +132,13 @@ internal sealed class UpdateTests
         Assert.That(await users.PutIfUnchangedAsync(1, new User("c", 1), now), Is.Not.Null);
         Assert.That(await users.PutIfUnchangedAsync(1, new User("d", 1), now), Is.Null);
         Assert.That(await users.PutIfUnchangedAsync(1, new User("d", 1), default), Is.Null);
-        Assert.That(users.Get(1)!.Email, Is.EqualTo("c"));
+        Assert.That((await users.GetAsync(1))!.Email, Is.EqualTo("c"));
     }
 
     [Test]
     public async Task An_update_that_returns_null_deletes()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("a", new Item("a", 1));
         Assert.That(await store.UpdateAsync<Item>("a", _ => null), Is.Null);
         Assert.That(store.RawKeys(), Is.Empty);
@@ -143,7 +148,7 @@ internal sealed class UpdateTests
     [Category(Tier.Slow)]
     public async Task An_update_that_always_loses_gives_up()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<string, int> winner = new(store, "m");
         ILoomStore unlucky = OtherProcess.Of(store, call =>
         {
@@ -159,10 +164,11 @@ internal sealed class UpdateTests
         );
 
         Assert.That(async () => await map.UpdateAsync("n", old => old + 1), Refused(LoomErrorCode.Conflict));
-        Assert.That(map.Get("n"), Is.EqualTo(7));
+        Assert.That(await map.GetAsync("n"), Is.EqualTo(7));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task The_queue_of_a_key_is_bounded_keeps_its_order_and_forgets_those_who_left()
     {
         KeyedLock turns = new();

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -5,12 +6,13 @@ using NUnit.Framework;
 
 namespace Loom.Core.Tests.Subscriptions;
 
+[OnEachStore]
 internal sealed class HostedSubscriptionTests
 {
     [Test]
     public async Task Each_batch_has_a_scope_of_its_own_and_another_host_continues_after_a_stop()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> map = store.Map<int, int>("m");
         Mirror<int> target = new();
         using IHost first = await StartAsync(map, target, loom => loom.AddSubscription<Scoped>());
@@ -30,7 +32,7 @@ internal sealed class HostedSubscriptionTests
     [Test]
     public async Task Two_classes_with_one_name_stop_the_host()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         using IHost host = await StartAsync(store.Map<int, int>("m"), new(), loom =>
             loom.AddSubscription<Scoped>().AddSubscription<Mirror<int>.Subscription>()
@@ -52,6 +54,7 @@ internal sealed class HostedSubscriptionTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Without_a_host_it_ends_when_its_store_is_closed()
     {
         LoomStore store = ImmediateNode.OpenStore();

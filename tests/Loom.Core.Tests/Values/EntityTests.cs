@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.ComponentModel.DataAnnotations.Schema;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Values.Ordering;
@@ -11,6 +11,7 @@ using static Loom.Core.Tests.Values.Trials;
 namespace Loom.Core.Tests.Values;
 
 /// <summary>Goal: the default JSON stores an entity whole, and a read runs no code that could change it.</summary>
+[OnEachStore]
 internal sealed class EntityTests
 {
     private static readonly DateTime Expiration = new(2999, 1, 1);
@@ -18,7 +19,7 @@ internal sealed class EntityTests
     [Test]
     public async Task An_order_written_for_EF_Core_is_stored_whole()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         LoomMap<int, Order> orders = test.Store.Map<int, Order>("orders");
         Order put = NewOrder();
         put.ClearDomainEvents();
@@ -47,7 +48,7 @@ internal sealed class EntityTests
     [Test]
     public async Task Pending_events_without_an_attribute_are_refused_and_nothing_is_applied()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         RequireRefusal(NewOrder(), "Order.DomainEvents[0]", "Order.DomainEvents need not be stored");
         Assert.That(async () => await store.PutAsync("k", NewOrder()), Throws.TypeOf<NotSupportedException>());
         Assert.That(await store.ExistsAsync("k"), Is.False);
@@ -56,7 +57,7 @@ internal sealed class EntityTests
     [Test]
     public async Task A_password_is_hashed_once_however_often_its_record_is_updated()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("a", new Account("pw"));
         for (int i = 0; i < 2; i++)
         {
@@ -67,10 +68,11 @@ internal sealed class EntityTests
             });
         }
 
-        Assert.That(store.Get<string>("a"), Is.EqualTo("""{"Password":"hash(pw)","Logins":2}"""));
+        Assert.That(store.Local().Get<string>("a"), Is.EqualTo("""{"Password":"hash(pw)","Logins":2}"""));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void No_setter_and_no_initializer_changes_a_stored_value()
     {
         Hashing read = Copy(Copy(new Hashing("a") { BySetter = "b", ByKeyword = "c" }));
@@ -78,6 +80,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_record_that_its_constructor_would_reject_is_still_read()
     {
         Assert.That(Read<Signup>("""{"Email":"older than the rule"}""").Email, Is.EqualTo("older than the rule"));
@@ -87,6 +90,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Ignored_members_get_their_initializers_and_nothing_from_the_body_of_the_constructor()
     {
         Signup put = new("a@x");
@@ -100,6 +104,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_member_that_an_older_record_lacks_gets_its_default()
     {
         Assert.That(Read<Signup>("""{"Email":"a"}""").Retries, Is.EqualTo(3));
@@ -113,6 +118,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_default_that_only_the_body_of_a_constructor_knows_is_never_read_as_null()
     {
         foreach (string older in (string[])["""{"Name":"a","Tags":[]}""", """{"Name":"a","Limit":1}"""])
@@ -128,6 +134,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Required_members_must_be_stored()
     {
         Assert.That(() => Read<Signup>("{}"), Throws.TypeOf<JsonException>().With.Message.Contains("Email"));
@@ -139,7 +146,7 @@ internal sealed class EntityTests
     [Test]
     public async Task An_update_of_an_entity_keeps_unknown_members()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
         await store.PutAsync("k", """{"IsDraft":true,"X":1,"OrderItems":[{"ProductName":"a","Units":2,"Y":2}]}""");
         await store.UpdateAsync<Order>("k", old =>
         {
@@ -149,12 +156,13 @@ internal sealed class EntityTests
         });
 
         Assert.That(
-            store.Get<string>("k"),
+            store.Local().Get<string>("k"),
             Does.Contain("\"X\":1").And.Contain("\"Y\":2").And.Contain("\"IsDraft\":false")
         );
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_field_whose_property_only_converts_it_is_stored_although_that_property_is_not_mapped()
     {
         Converting read = Copy(new Converting { Tags = ["a", "b"], Codes = ["c"] });
@@ -162,6 +170,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_setter_without_a_field_fills_only_what_is_missing()
     {
         Assert.That(Read<Renamed>("""{"Old":"a"}""").New, Is.EqualTo("a"));
@@ -169,6 +178,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_marked_constructor_runs_and_cannot_change_what_is_stored()
     {
         Marked read = Copy(new Marked("pw", [1, 2]));
@@ -176,6 +186,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Fields_of_one_name_in_a_class_and_its_base_are_both_stored()
     {
         Child put = new() { Name = "a" };
@@ -184,6 +195,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Own_options_store_fields_too_under_their_naming_policy()
     {
         ILoomSerializer<PaymentMethod> web = LoomSerializer.Json<PaymentMethod>(JsonSerializerOptions.Web);
@@ -192,6 +204,7 @@ internal sealed class EntityTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Ordinary_values_are_plain_JSON_and_are_not_read_back_in_production()
     {
         Plain plain = new("a", DateTime.UnixEpoch, [new(1)], new() { ["k"] = null });
@@ -209,6 +222,7 @@ internal sealed class EntityTests
 
     [Test]
     [NUnit.Framework.Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public void A_record_of_FSharp_with_options_is_stored_and_updated()
     {
         string script = Path.Combine(Directory.CreateTempSubdirectory("loom-fsharp").FullName, "record.fsx");

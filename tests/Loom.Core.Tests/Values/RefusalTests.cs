@@ -7,7 +7,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Store.Values;
-using Loom.Testing;
+using Loom.TestNodes;
 using MessagePack;
 using NUnit.Framework;
 using static Loom.Core.Tests.Values.Trials;
@@ -15,9 +15,11 @@ using static Loom.Core.Tests.Values.Trials;
 namespace Loom.Core.Tests.Values;
 
 /// <summary>Goal: a value that would not come back is refused with its path. Each test then follows the advice.</summary>
+[OnEachStore]
 public sealed partial class RefusalTests
 {
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_value_in_a_member_of_the_type_object()
     {
         RequireRefusal(new Box<object>(5), "Box.Value", "declare it with its real type");
@@ -29,7 +31,7 @@ public sealed partial class RefusalTests
     [Test]
     public async Task A_plain_key_tests_an_object_as_its_real_type()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await test.Store.PutAsync<object>("k", new Box<int>(5));
         Assert.That(await test.Store.GetAsync<Box<int>>("k"), Is.EqualTo(new Box<int>(5)));
         Assert.That(
@@ -40,6 +42,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_derived_value_after_many_of_the_base_type()
     {
         Assert.That(Copy(new Box<List<Shape>>([new()])).Value, Has.Count.EqualTo(1));
@@ -64,6 +67,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_comparer()
     {
         RequireRefusal(
@@ -76,6 +80,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_collection_that_JSON_cannot_make_again()
     {
         RequireRefusal(new Box<List<Stack<int>>>([new([1, 2])]), "Box.Value[0]", "in a List");
@@ -93,10 +98,12 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_property_of_a_collection() =>
         RequireRefusal(new Page { Total = 9 }, "Page.Total", "Keep the collection in a member");
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_sequence_that_can_be_read_only_once()
     {
         Queue<int> queue = new([1, 2]);
@@ -116,6 +123,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_type_of_the_runtime_that_JSON_does_not_know()
     {
         BigInteger large = BigInteger.Pow(10, 30);
@@ -124,6 +132,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Broken_text()
     {
         string cut = "a😀"[..2];
@@ -134,6 +143,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_cycle()
     {
         Parent parent = new();
@@ -157,6 +167,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_value_that_is_left_out_and_has_another_default()
     {
         Assert.That(Copy(new Sparse { Count = 1 }).Count, Is.EqualTo(1));
@@ -164,6 +175,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_lazy_value_that_a_read_does_not_make()
     {
         RequireRefusal(new LazyInBody(2), "LazyInBody", "parameterless constructor");
@@ -171,14 +183,17 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_hash_code_that_a_constructor_has_computed() =>
         RequireRefusal(new Hashed("a"), "Hashed.hashCode", "compute the hash code in GetHashCode");
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_getter_that_throws() =>
         RequireRefusal(new Failure(null), "Failure.Length", "Only if Failure.Length need not");
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_field_for_which_JSON_has_no_metadata()
     {
         Assert.That(
@@ -189,6 +204,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_context_and_MessagePack_set_only_public_members()
     {
         Basket basket = new();
@@ -211,6 +227,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_context_refuses_a_private_setter_before_it_reads_a_stored_value_as_zero()
     {
         Assert.That(
@@ -224,6 +241,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void Caches_and_computed_times_are_no_loss()
     {
         ILoomSerializer<Clocked>[] all =
@@ -242,6 +260,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public void A_converter_or_a_serializer_of_the_application_that_loses_something()
     {
         RequireRefusal(new Box<Rounded>(new(1.5)), "Box.Value.Number", "converter");
@@ -252,6 +271,7 @@ public sealed partial class RefusalTests
 
     /// <summary>Production does not read these back, so the serializer itself must be exact for them.</summary>
     [Test]
+    [Needs(Need.OwnStore)]
     public void The_edges_of_plain_scalars_come_back()
     {
         RequireExact(Unit.Mb, Unit.MB, (Unit)(-7));

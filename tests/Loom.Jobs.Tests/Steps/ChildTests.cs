@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a child belongs to its parent, in each retry, cancel and undo.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class ChildTests
 {
     [TestCase(500)]
@@ -244,6 +247,7 @@ public sealed class ChildTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task A_worker_that_may_not_write_to_the_parents_queue_leaves_the_child_to_another()
     {
         await using StepQueue queue = new(job => job.CallChildAsync("vm", 1, Of("child"), queue: "other"));

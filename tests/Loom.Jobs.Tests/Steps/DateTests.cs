@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -5,6 +6,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary><see cref="JobOptions.RunAt"/> and <see cref="JobOptions.Deadline"/> are dates, which may have passed when they are given.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class DateTests
 {
     [Test]
@@ -48,6 +51,7 @@ internal sealed class DateTests
     // Usually the deadline's timer ends the job first, but a worker's claim can win that race.
     [TestCase(-1, ExpectedResult = 1)]
     [TestCase(0, ExpectedResult = 0)]
+    [Needs(Need.OwnStore)]
     public int A_claim_counts_an_attempt_only_before_the_deadline(int secondsLate)
     {
         DateTimeOffset deadline = DateTimeOffset.UnixEpoch.AddDays(1);

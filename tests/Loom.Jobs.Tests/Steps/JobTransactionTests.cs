@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -5,6 +6,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: what a transaction says about a job, or together with a step, takes effect whole or is refused.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class JobTransactionTests
 {
     [Test]
@@ -22,7 +25,7 @@ public sealed class JobTransactionTests
         await queue.BeginAsync();
 
         Assert.That(
-            queue.Test.Store.Get("payment")!.Value.ToArray(),
+            queue.Test.Store.Local().Get("payment")!.Value.ToArray(),
             Is.EqualTo(System.Text.Encoding.UTF8.GetBytes(sent!))
         );
     }

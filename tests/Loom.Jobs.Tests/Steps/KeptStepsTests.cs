@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: nothing drops a finished step in silence, and the advice of each refusal works.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class KeptStepsTests
 {
     [Test]
@@ -264,7 +267,7 @@ public sealed class KeptStepsTests
             if (copy == 0)
             {
                 await queue.EnqueueAsync();
-                backup = queue.Test.Store.Range(KeyRange.All).KeyValues;
+                backup = queue.Test.Store.Local().Range(KeyRange.All).KeyValues;
             }
 
             foreach (KeyValue pair in backup)

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -5,6 +6,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a signal, a cancel and a replacement keep their promises when the job cannot act on them at once.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class LateChangeTests
 {
     [Test]

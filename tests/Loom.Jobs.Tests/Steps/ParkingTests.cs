@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a fault in a workflow's own code neither undoes nor completes its job, and a fixed version continues it (J14).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class ParkingTests
 {
     [TestCase("returns early", "does not come to it")]
@@ -145,7 +148,7 @@ public sealed class ParkingTests
         };
 
         Assert.That((await queue.BeginAsync(advance: FromMinutes(1))).State, Is.EqualTo(JobState.Done));
-        Assert.That(queue.Test.Store.Range(KeyRange.Prefix("orders/")).TotalCount, Is.EqualTo(4));
+        Assert.That(queue.Test.Store.Local().Range(KeyRange.Prefix("orders/")).TotalCount, Is.EqualTo(4));
     }
 
     private static async Task FaultyAsync(StepQueue queue, WorkflowContext job, string fault)

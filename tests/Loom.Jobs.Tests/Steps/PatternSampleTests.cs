@@ -1,18 +1,20 @@
 using System.Collections.Concurrent;
-using Loom.Testing;
+using Loom.TestNodes;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
 
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>The samples of docs/embed/job-entities.md, and the saga of job-steps.md.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class PatternSampleTests
 {
     [TestCase("bob", JobState.Done, "ann -5, bob 5")]
     [TestCase("closed", JobState.Dead, "ann -5, ann 5")]
     public async Task A_saga_refunds_when_its_deposit_fails(string to, JobState end, string booked)
     {
-        await using LoomTestStore test = new() { KillsWorkerAfterEachStep = true };
+        await using SuiteStore test = new() { KillsWorkerAfterEachStep = true };
         World world = new();
         await using WorkflowHost host = await StartAsync<Mover>(test, world);
 
@@ -25,14 +27,14 @@ internal sealed class PatternSampleTests
     [Test]
     public async Task An_update_is_accepted_until_the_record_says_that_it_is_too_late()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using WorkflowHost host = await StartAsync<Shipper>(test, new World());
-        (LoomStore store, JobQueue jobs) = (test.Store, host.Jobs);
+        (ILoomStore store, JobQueue jobs) = (test.Store, host.Jobs);
         await jobs.EnqueueAsync(new Shipment(), new JobOptions { Id = "o" });
 
         Assert.That(await UpdateAsync("o"), Is.True);
         await test.RunJobsAsync();
-        Assert.That((store.Get<string>("parcels/o"), await UpdateAsync("o")), Is.EqualTo(("parcel", false)));
+        Assert.That((store.Local().Get<string>("parcels/o"), await UpdateAsync("o")), Is.EqualTo(("parcel", false)));
 
         async Task<bool> UpdateAsync(string id)
         {
@@ -55,7 +57,7 @@ internal sealed class PatternSampleTests
     [Test]
     public async Task The_jobs_of_an_entity_run_one_after_the_other_also_across_their_waits()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         World world = new();
         await using WorkflowHost host = await StartAsync<Teller>(test, world);
         JobQueue jobs = host.Jobs;
@@ -70,7 +72,7 @@ internal sealed class PatternSampleTests
     [Test]
     public async Task A_digest_has_each_comment_of_its_day_once()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         World world = new();
         await using WorkflowHost host = await StartAsync<Digester>(test, world);
         JobQueue jobs = host.Jobs;
@@ -86,7 +88,7 @@ internal sealed class PatternSampleTests
         Assert.That(world.Notes, Is.EqualTo("ann ab, ann cd"));
     }
 
-    private static Task<WorkflowHost> StartAsync<T>(LoomTestStore test, World world)
+    private static Task<WorkflowHost> StartAsync<T>(SuiteStore test, World world)
         where T : class => WorkflowHost.StartAsync(test, loom => loom.AddJobHandler<T>().Services.AddSingleton(world));
 
     private sealed record Transfer(string From, string To, int Amount);

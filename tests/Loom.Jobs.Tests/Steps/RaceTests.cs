@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 using static System.Threading.Timeout;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: <c>Task.WhenAny</c> loses no signal, and never lets a failure or a cancel pass for a success (J12).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class RaceTests
 {
     [Test]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -11,6 +12,7 @@ namespace Loom.Jobs.Tests.Steps;
 /// Method: a seed draws a handler. It runs without faults, and then with a kill or a cancel at each of its points in turn.
 /// LOOM_HANDLERS sets the number of seeds.
 /// </summary>
+[OnEachStore]
 public sealed class RandomHandlerTests
 {
     private static IEnumerable<int> Seeds() =>
@@ -21,6 +23,7 @@ public sealed class RandomHandlerTests
 
     [TestCaseSource(nameof(Seeds))]
     [Category(Tier.Slow)]
+    [Needs(Need.Memory)]
     public async Task A_kill_or_a_cancel_at_any_point_loses_nothing(int seed)
     {
         Random random = new(seed);
@@ -107,7 +110,7 @@ public sealed class RandomHandlerTests
         private async Task CheckStepsAsync(JobDetails ended)
         {
             KeyValue? Stored(string what, string step) =>
-                queue.Test.Store.Get(Encoding.UTF8.GetBytes($"{what}/{step}"));
+                queue.Test.Store.Local().Get(Encoding.UTF8.GetBytes($"{what}/{step}"));
             Assert.That(faults, Is.Empty, Story);
             Assert.That(ended.Info.EndsAs, Is.Null, $"{Story}: {ended.Info.Error}");
             Assert.That(ended.Info.State == JobState.Cancelled, Is.EqualTo(await cancelled), Story);
@@ -228,7 +231,7 @@ public sealed class RandomHandlerTests
         {
             string key = $"{what}/{step.Name}";
             if (
-                queue.Test.Store.Get(Encoding.UTF8.GetBytes(key)) is not null
+                queue.Test.Store.Local().Get(Encoding.UTF8.GetBytes(key)) is not null
                 && !workers[workerName.Value!].Stop.IsCancellationRequested
             )
             {

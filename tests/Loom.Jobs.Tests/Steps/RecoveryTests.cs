@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 using static System.Threading.Timeout;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a retry, a skip and a deployment after a failure repeat what has failed, and nothing else (J13).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class RecoveryTests
 {
     [Test]
@@ -267,7 +270,7 @@ public sealed class RecoveryTests
         };
 
         Assert.That((await queue.BeginAsync()).Error, Does.Contain("Take it inside one step"));
-        Assert.That(queue.Test.Store.Range(KeyRange.Prefix("stock")).KeyValues, Is.Empty);
+        Assert.That(queue.Test.Store.Local().Range(KeyRange.Prefix("stock")).KeyValues, Is.Empty);
     }
 
     [Test]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Store.Tests;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -8,6 +9,8 @@ using static System.TimeSpan;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: each replay of a workflow takes the same way, and sees the same values.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class ReplayTests
 {
     [Test]

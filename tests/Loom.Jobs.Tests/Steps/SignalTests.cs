@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: each signal reaches a wait for its type once, in the order of sending (J11).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class SignalTests
 {
     [Test]

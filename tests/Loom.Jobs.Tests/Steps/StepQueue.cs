@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Jobs.Tests.Steps;
@@ -16,12 +16,12 @@ internal sealed class StepQueue : IAsyncDisposable
 
     public StepQueue(Func<WorkflowContext, Task>? workflow = null, LoomOptions? options = null)
     {
-        Test = new LoomTestStore(options);
+        Test = new SuiteStore(options);
         Jobs = Test.Store.Jobs("q");
         this["main"] = workflow ?? (_ => Task.CompletedTask);
     }
 
-    public LoomTestStore Test { get; }
+    public SuiteStore Test { get; }
 
     public JobQueue Jobs { get; }
 
@@ -32,7 +32,8 @@ internal sealed class StepQueue : IAsyncDisposable
     public string[] Keys =>
         [
             .. Test
-                .Store.Range(KeyRange.Prefix("loom/jobs/"))
+                .Store.Local()
+                .Range(KeyRange.Prefix("loom/jobs/"))
                 .KeyValues.Select(pair => Encoding.UTF8.GetString(pair.Key.Span))
                 .Where(key => !key.Contains("/live/worker/", StringComparison.Ordinal)),
         ];
@@ -86,7 +87,7 @@ internal sealed class StepQueue : IAsyncDisposable
     {
         JobWorkerOptions options = new();
         configure?.Invoke(options);
-        (LoomTestProcess process, CancellationTokenSource stop) = (Test.StartProcess(), new());
+        (SuiteProcess process, CancellationTokenSource stop) = (Test.StartProcess(), new());
         Task running = process.Store.Jobs(queue).RunWorkerAsync(HandleAsync, options, stop.Token);
         lock (workers)
         {
@@ -129,7 +130,7 @@ internal sealed class StepQueue : IAsyncDisposable
         return handlers[job.Info.Kind!](job, ct);
     }
 
-    internal sealed record Worker(LoomTestProcess Process, CancellationTokenSource Stop, Task Running)
+    internal sealed record Worker(SuiteProcess Process, CancellationTokenSource Stop, Task Running)
     {
         private bool isKilled;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Loom.Testing;
+using Loom.TestNodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;
@@ -7,13 +7,15 @@ using NUnit.Framework;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>The samples of docs/embed/job-steps.md and of the README, compiled and run in a host.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class StepSampleTests
 {
     [Test]
     public async Task A_cluster_is_built_after_its_approval_or_taken_back_without_one([Values] bool isApproved)
     {
-        await using LoomTestStore test = new();
-        (LoomStore store, Cloud cloud) = (test.Store, new());
+        await using SuiteStore test = new();
+        (ILoomStore store, Cloud cloud) = (test.Store, new());
         using IHost host = await StartAsync(test, cloud);
         JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
 
@@ -35,9 +37,12 @@ internal sealed class StepSampleTests
 
         await test.RunJobsAsync(TimeSpan.FromDays(1));
 
-        Assert.That(store.Get<Cluster>("clusters/c7"), Is.EqualTo(isApproved ? new Cluster("c7-net", "ann") : null));
+        Assert.That(
+            store.Local().Get<Cluster>("clusters/c7"),
+            Is.EqualTo(isApproved ? new Cluster("c7-net", "ann") : null)
+        );
         Assert.That(cloud.Things.Keys, Is.EquivalentTo(isApproved ? (string[])["c7-net", "a", "b"] : []));
-        Assert.That(store.Range(KeyRange.Prefix("machines/")).KeyValues, Has.Count.EqualTo(isApproved ? 2 : 0));
+        Assert.That(store.Local().Range(KeyRange.Prefix("machines/")).KeyValues, Has.Count.EqualTo(isApproved ? 2 : 0));
         await host.StopAsync();
     }
 
@@ -81,7 +86,7 @@ internal sealed class StepSampleTests
     [Test]
     public async Task The_scope_and_the_middleware_of_a_handler_end_when_its_job_waits_and_not_before_its_steps()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         Cloud cloud = new();
         using IHost host = await StartAsync(test, cloud);
 
@@ -95,7 +100,7 @@ internal sealed class StepSampleTests
     [Test]
     public async Task A_host_refuses_a_child_that_it_cannot_run_in_its_own_queue()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         using IHost host = await StartAsync(test, new Cloud(), handlesVms: false);
         JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
 
@@ -107,7 +112,7 @@ internal sealed class StepSampleTests
         await host.StopAsync();
     }
 
-    private static async Task<IHost> StartAsync(LoomTestStore test, Cloud cloud, bool handlesVms = true)
+    private static async Task<IHost> StartAsync(SuiteStore test, Cloud cloud, bool handlesVms = true)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         LoomBuilder loom = builder
@@ -115,7 +120,7 @@ internal sealed class StepSampleTests
             .AddLoom()
             .AddJobHandler<Provisioner>()
             .AddJobMiddleware<Around>();
-        _ = (handlesVms ? loom.AddJobHandler<VmBuilder>() : loom).Services.UseLoomTestStore(test);
+        _ = (handlesVms ? loom.AddJobHandler<VmBuilder>() : loom).Services.UseSuiteStore(test);
         IHost host = builder.Build();
         await host.StartAsync();
         return host;

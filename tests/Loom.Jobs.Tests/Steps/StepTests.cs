@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -5,6 +6,8 @@ using static System.TimeSpan;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a step is recorded once, with its own attempts and result.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class StepTests
 {
     [Test]

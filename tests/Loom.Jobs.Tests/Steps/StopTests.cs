@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -6,6 +7,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a stop reaches the whole job at once, its workflow can clean up, and an operator can end any job (J13).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class StopTests
 {
     [Test]
@@ -110,7 +113,7 @@ public sealed class StopTests
             ((await queue.RunAsync()).State, queue.Notes),
             Is.EqualTo((JobState.Cancelled, "charge, undo charge"))
         );
-        Assert.That(queue.Test.Store.Get("shipped"), Is.Null);
+        Assert.That(queue.Test.Store.Local().Get("shipped"), Is.Null);
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -5,6 +6,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a job that goes no further takes back what it has done, and no retry goes on from half of it.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class UndoTests
 {
     [TestCase("step", JobState.Dead)]
@@ -184,7 +187,7 @@ public sealed class UndoTests
         JobInfo ended = await queue.BeginAsync();
 
         Assert.That((ended.State, queue.Notes), Is.EqualTo((JobState.Cancelled, "pay while Running, refund")));
-        Assert.That(queue.Test.Store.Get("shipped"u8.ToArray()), Is.Null);
+        Assert.That(queue.Test.Store.Local().Get("shipped"u8.ToArray()), Is.Null);
     }
 
     [Test]

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.Threading.Timeout;
@@ -8,6 +9,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a signal that was accepted is read once, or the job says why not (J11).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class UnreadSignalTests
 {
     [Test]

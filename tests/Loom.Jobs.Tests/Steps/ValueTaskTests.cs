@@ -1,8 +1,11 @@
+using Loom.TestNodes;
 using NUnit.Framework;
 
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>A step and its undo may each return a Task or a ValueTask.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class ValueTaskTests
 {
     [Test]

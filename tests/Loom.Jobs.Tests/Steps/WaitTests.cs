@@ -1,4 +1,5 @@
 using Loom.Core.Tests.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -7,6 +8,8 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>Goal: a job that waits costs its worker nothing, and no signal is lost or used twice.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 public sealed class WaitTests
 {
     private static async Task AwaitApprovalAsync(WorkflowContext job) =>
@@ -155,7 +158,7 @@ public sealed class WaitTests
 
         await RefusedAsync(() => SendAsync("unknown"), "no such job");
         Assert.That(
-            (queue.Test.Store.Get("approved"u8.ToArray()), (await queue.InfoAsync("old")).EndsAs),
+            (queue.Test.Store.Local().Get("approved"u8.ToArray()), (await queue.InfoAsync("old")).EndsAs),
             Is.EqualTo((default(KeyValue), default(JobState?)))
         );
         await SendAsync(Id);

@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
@@ -6,6 +6,8 @@ using NUnit.Framework;
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>The samples of docs/embed/job-steps.md and job-entities.md whose output those pages show.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class WalkthroughSampleTests
 {
     private const string Page = "docs/embed/job-steps.md";
@@ -14,7 +16,7 @@ internal sealed class WalkthroughSampleTests
     [Test]
     public async Task A_replay_repeats_the_workflow_and_not_its_finished_step()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using WorkflowHost host = await StartAsync<Checkout>(test);
         JobQueue jobs = host.Jobs;
 
@@ -43,7 +45,7 @@ internal sealed class WalkthroughSampleTests
     [Test]
     public async Task A_trip_without_a_car_is_undone_from_its_last_step_to_its_first()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using WorkflowHost host = await StartAsync<TripBooker>(test);
 
         await host.Jobs.EnqueueAsync(new Trip("ann"), new JobOptions { Id = "trip" });
@@ -56,9 +58,9 @@ internal sealed class WalkthroughSampleTests
     [Test]
     public async Task An_account_books_its_messages_in_their_order()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using WorkflowHost host = await StartAsync<Bookkeeper>(test);
-        LoomStore store = test.Store;
+        ILoomStore store = test.Store;
         JobQueue jobs = host.Jobs;
 
         // sample: account-messages
@@ -73,7 +75,7 @@ internal sealed class WalkthroughSampleTests
         Console.AssertPageShows("docs/embed/job-entities.md", "account-messages");
     }
 
-    private static Task<WorkflowHost> StartAsync<T>(LoomTestStore test)
+    private static Task<WorkflowHost> StartAsync<T>(SuiteStore test)
         where T : class =>
         WorkflowHost.StartAsync(test, loom =>
             loom.AddJobHandler<T>().Services.AddSingleton<IShop, Partner>().AddSingleton<IAgency, Partner>()

@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestNodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -9,11 +9,11 @@ internal sealed class WorkflowHost(IHost host) : IAsyncDisposable
 {
     public JobQueue Jobs => host.Services.GetRequiredService<JobQueue>();
 
-    public static async Task<WorkflowHost> StartAsync(LoomTestStore test, Action<LoomBuilder> configure)
+    public static async Task<WorkflowHost> StartAsync(SuiteStore test, Action<LoomBuilder> configure)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         configure(builder.Services.AddLoom());
-        builder.Services.UseLoomTestStore(test);
+        builder.Services.UseSuiteStore(test);
         IHost host = builder.Build();
         try
         {

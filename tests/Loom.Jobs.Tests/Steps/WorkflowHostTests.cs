@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
-using Loom.Testing;
+using Loom.TestNodes;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
 
 namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>What a host adds to a workflow: its services, and the version of its class.</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
 internal sealed class WorkflowHostTests
 {
     private const int Steps = 20;
@@ -13,7 +15,7 @@ internal sealed class WorkflowHostTests
     [Test]
     public async Task Steps_that_run_side_by_side_each_have_their_own_scope()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         ConcurrentQueue<int> saved = [];
         await using WorkflowHost host = await WorkflowHost.StartAsync(test, loom =>
             loom.AddJobHandler<Importer>().Services.AddScoped(_ => new UnitOfWork(saved))
@@ -28,7 +30,7 @@ internal sealed class WorkflowHostTests
     [Test]
     public async Task A_workflow_that_takes_a_scoped_service_keeps_its_host_from_starting()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
 
         InvalidOperationException? refusal = await Assert.CatchAsync<InvalidOperationException>(() =>
             WorkflowHost.StartAsync(test, loom =>
@@ -42,7 +44,7 @@ internal sealed class WorkflowHostTests
     [Test]
     public async Task A_workflow_that_takes_the_provider_of_its_scope_is_refused_too()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
 
         InvalidOperationException? refusal = await Assert.CatchAsync<InvalidOperationException>(() =>
             WorkflowHost.StartAsync(test, loom => loom.AddJobHandler<LocatingImporter>())
@@ -54,7 +56,7 @@ internal sealed class WorkflowHostTests
     [Test]
     public async Task The_start_of_a_new_version_wakes_a_job_whose_wait_it_has_dropped()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await using (WorkflowHost old = await WorkflowHost.StartAsync(test, loom => loom.AddJobHandler<Waiter>()))
         {
             await old.Jobs.EnqueueAsync(new Import(), new JobOptions { Id = "i" });

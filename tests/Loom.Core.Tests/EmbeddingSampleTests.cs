@@ -1,4 +1,5 @@
 using Loom.Jobs;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -6,17 +7,18 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 
-namespace Loom.Store.Tests;
+namespace Loom.Core.Tests;
 
 /// <summary>
 /// The samples of docs/embed, compiled and run; a page must hold the very lines between the marks.
 /// </summary>
+[OnEachStore]
 internal sealed class EmbeddingSampleTests
 {
     [Test]
     public async Task The_first_transaction_takes_the_key_and_the_second_reads_its_owner()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         Assert.That((await TakeAsync()).Succeeded, Is.True);
         TransactionResult second = await TakeAsync();
@@ -38,7 +40,7 @@ internal sealed class EmbeddingSampleTests
     [Test]
     public async Task The_calls_at_a_glance()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore store = SuiteStore.Open();
 
         // sample: everyday
         await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20)); // expires by itself
@@ -61,10 +63,11 @@ internal sealed class EmbeddingSampleTests
         // end
 
         Assert.That((user, visits, pear!.Value.Count, held.IsHeld), Is.EqualTo(("ann", 1, 4, true)));
-        Assert.That((page.Items.Count, items.Get(2)), Is.EqualTo((1, new Item("plum", 4))));
+        Assert.That((page.Items.Count, await items.GetAsync(2)), Is.EqualTo((1, new Item("plum", 4))));
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Users_and_calls_on_their_behalf()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _, new LoomOptions { PasswordCost = 4 });
@@ -100,6 +103,7 @@ internal sealed class EmbeddingSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task Work_that_one_process_does_at_a_time_and_health()
     {
         string directory = Path.Combine(Path.GetTempPath(), "loom-sample-" + Guid.NewGuid().ToString("N"));

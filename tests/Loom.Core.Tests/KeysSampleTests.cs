@@ -1,11 +1,13 @@
 using System.Text;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
-namespace Loom.Store.Tests;
+namespace Loom.Core.Tests;
 
 /// <summary>Runs the samples of the guides on opening a store, on plain keys, and on TTL.</summary>
+[OnEachStore]
 internal sealed class KeysSampleTests
 {
     private const string KeysPage = "docs/embed/read-write-watch.md";
@@ -16,6 +18,7 @@ internal sealed class KeysSampleTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task The_state_survives_a_restart()
     {
         string directory = Directory.CreateTempSubdirectory("loom-keys-").FullName;
@@ -47,6 +50,7 @@ internal sealed class KeysSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task The_status_names_the_leader()
     {
         await using LoomTestStore test = new();
@@ -60,9 +64,10 @@ internal sealed class KeysSampleTests
     }
 
     [Test]
+    [Needs(Need.Replica)]
     public async Task Keys_are_written_read_listed_and_watched()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomReplica store = SuiteStore.Open().Local();
 
         // sample: keys-first
         // using Loom;
@@ -116,6 +121,7 @@ internal sealed class KeysSampleTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_key_expires()
     {
         // sample: ttl

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
-using Loom.TestNodes;
+using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Loom.Client.Tests.Support;
+namespace Loom.TestNodes;
 
 /// <summary>A replica with a client port, in this process. A test can make it lose responses.</summary>
 internal sealed class TestServer : IAsyncDisposable
@@ -16,10 +16,22 @@ internal sealed class TestServer : IAsyncDisposable
 
     /// <param name="settings">As for <see cref="WebMember"/>.</param>
     public TestServer(params string[] settings)
+        : this(null, settings) { }
+
+    /// <summary>Serves a store in memory.</summary>
+    public TestServer(LoomTestProcess process)
+        : this(process, []) { }
+
+    private TestServer(LoomTestProcess? process, string[] settings)
     {
         // A busy machine must not cause an election under a call that is not repeated.
         member = new WebMember(["Loom:ElectionTimeout=5s", "Loom:PasswordCost=4", .. settings]);
         member.AddLoom().AddClientEndpoint();
+        if (process is not null)
+        {
+            member.Builder.Services.UseLoomTestStore(process);
+        }
+
         member.App.Use(ServeAsync);
         member.App.MapLoom();
     }

@@ -1,0 +1,93 @@
+using System.Collections.Concurrent;
+using Loom.TestSupport;
+
+namespace Loom.TestNodes;
+
+/// <summary>
+/// Three voters and an observer in this process, with real files and client ports. A start takes far longer than most
+/// tests. So a test rents a cluster for itself alone, and the cluster is emptied for the next one.
+/// </summary>
+internal sealed class ServerCluster(InProcessCluster<TestServer> cluster) : IAsyncDisposable
+{
+    // It holds at most as many clusters as tests have rented at one time.
+    private static readonly ConcurrentStack<ServerCluster> Idle = [];
+
+    private AuthStatus? firstUsers;
+
+    public IReadOnlyList<TestServer> Voters => [.. cluster.Names.Select(name => cluster[name])];
+
+    public TestServer Leader => Voters.First(voter => voter.Store.Status.IsLeader);
+
+    public TestServer Follower => Voters.First(voter => !voter.Store.Status.IsLeader);
+
+    public TestServer Observer => cluster["observer"];
+
+    /// <summary>Returns a cluster without keys, leases and users. Its revision may be any.</summary>
+    public static Task<ServerCluster> RentAsync()
+    {
+        if (Idle.TryPop(out ServerCluster? idle))
+        {
+            return Task.FromResult(idle);
+        }
+
+        // The cluster outlives the test, so its threads must not inherit the test's context.
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(StartAsync);
+        }
+    }
+
+    public static async Task StopIdleAsync()
+    {
+        while (Idle.TryPop(out ServerCluster? idle))
+        {
+            await idle.DisposeAsync();
+        }
+    }
+
+    /// <summary>Empties the cluster for the next test. If the test has changed users or left an alarm, it stops instead.</summary>
+    public async Task ReturnAsync()
+    {
+        Follower.BeforeLoss = null;
+        ILoomReplica store = Observer.Store;
+        if (
+            (await store.Auth.GetStatusAsync()).AuthRevision != firstUsers!.AuthRevision
+            || store.Status.Alarms.Count > 0
+        )
+        {
+            await DisposeAsync();
+            return;
+        }
+
+        // The observer's way to the log is the longest, so writes that the test has left under way come before this.
+        await store.DeleteAsync(KeyRange.All);
+        await Task.WhenAll((await store.Leases.ListAsync()).Ids.Select(id => RevokeAsync(store, id)));
+        await store.DeleteAsync(KeyRange.All);
+        await Task.WhenAll(Voters.Select(voter => voter.Store.ReadBarrierAsync().AsTask()));
+        Idle.Push(this);
+    }
+
+    public ValueTask DisposeAsync() => cluster.DisposeAsync();
+
+    private static async Task<ServerCluster> StartAsync()
+    {
+        InProcessCluster<TestServer> cluster = await new TestServer.Kind().StartClusterAsync(ClusterLayout.OfVoters(3));
+        TestServer observer = new($"Loom:Seeds={cluster.Layout.PeerUrlOf("m0")}", "Loom:Datacenter=edge");
+        cluster.Add("observer", observer);
+        await observer.StartAsync();
+        await Wait.UntilAsync(() => observer.Store.Cluster.Members.All(member => member.ClientUrls.Count > 0));
+        return new ServerCluster(cluster) { firstUsers = await observer.Store.Auth.GetStatusAsync() };
+    }
+
+    private static async Task RevokeAsync(ILoomReplica store, LeaseId id)
+    {
+        try
+        {
+            await store.Leases.RevokeAsync(id);
+        }
+        catch (LoomException gone) when (gone.Code == LoomErrorCode.LeaseNotFound)
+        {
+            // It has ended since it was listed.
+        }
+    }
+}
