@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos;
+using Loom.Client.Translation;
 using Loom.Raft.Sessions;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -213,7 +214,7 @@ internal sealed class SessionTests : IDisposable
             Secret = Secret,
             Sequence = sequence,
             Floor = sequence,
-            Write = new() { Put = new() { Key = ByteString.CopyFrom(key) } },
+            Write = OperationRequests.Write(new PutOperation(key, default)),
         };
 
     private async Task<long> VersionAsync() => (await server.Store.GetAsync(key))!.Version;
