@@ -95,7 +95,7 @@ internal sealed class KeyTypeTests
     }
 
     [Test]
-    public async Task A_type_that_cannot_work_is_refused_when_its_map_is_created()
+    public void A_type_that_cannot_work_is_refused_when_its_map_is_created()
     {
         ILoomStore store = SuiteStore.Open();
         RequireRefusal<TwoValues>(store, "exactly one value");

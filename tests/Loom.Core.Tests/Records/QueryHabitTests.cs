@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using Loom.TestNodes;
-using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;

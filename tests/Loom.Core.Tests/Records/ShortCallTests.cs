@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Loom.Testing;
 using Loom.TestNodes;
-using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;

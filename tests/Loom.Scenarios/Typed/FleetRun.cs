@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using NUnit.Framework;
 
 namespace Loom.Scenarios.Typed;
 
@@ -58,6 +59,9 @@ internal sealed class FleetRun(Fleet fleet, RunPlan plan) : IAsyncDisposable
 
         outages.Add((victim, from, Stopwatch.GetTimestamp()));
         await UntilEachWritesAsync(fleet.All);
+        TestContext.Progress.WriteLine(
+            $"{fault} of {victim.Name}: over after {Stopwatch.GetElapsedTime(from).TotalSeconds:F1} s"
+        );
     }
 
     /// <summary>Pauses a process as a garbage collection does. That excuses no stall, not even its own.</summary>

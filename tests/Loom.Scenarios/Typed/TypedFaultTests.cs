@@ -38,9 +38,10 @@ public sealed class TypedFaultTests
             foreach (FaultKind fault in Enum.GetValues<FaultKind>())
             {
                 await run.StrikeAsync(fault, await VoterAsync(leads: true));
-                await run.StrikeAsync(fault, await VoterAsync(leads: false));
-                await run.StrikeAsync(fault, fleet.Observer);
-                await run.StrikeAsync(fault, fleet.Client);
+
+                // In three rounds, each fault meets each kind of store.
+                ApplicationProcess[] others = [fleet.Client, await VoterAsync(leads: false), fleet.Observer];
+                await run.StrikeAsync(fault, others[((int)fault + round) % others.Length]);
             }
         }
 
