@@ -26,7 +26,10 @@ internal static class ApplicationProgram
         {
             RunPlan plan = RunPlan.Parse(line);
             using CancellationTokenSource stop = new();
-            Task[] callers = [.. plan.Open(store, version).Select(work => new Caller(work).RunAsync(stop.Token))];
+            Task[] callers =
+            [
+                .. plan.Open(store, version).Select(work => new Caller(work, plan.LeavesRoom).RunAsync(stop.Token)),
+            ];
             await Task.WhenAny([.. callers, Task.Run(Console.In.ReadLine)]);
             await stop.CancelAsync();
             await Task.WhenAll(callers);

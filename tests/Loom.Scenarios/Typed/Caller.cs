@@ -4,10 +4,11 @@ using System.Text.Json;
 namespace Loom.Scenarios.Typed;
 
 /// <summary>Commits a workload's transactions in bursts, so that groups form. It prints each call as a line of JSON.</summary>
-internal sealed class Caller(TypedWorkload workload)
+internal sealed class Caller(TypedWorkload workload, bool leavesRoom)
 {
     private const int MaxBurst = 12;
     private const int MaxRestMilliseconds = 100;
+    private const int MaxRoomMilliseconds = 3000;
 
     private WorkloadSetup Setup => workload.Setup;
 
@@ -15,9 +16,11 @@ internal sealed class Caller(TypedWorkload workload)
     {
         while (!stop.IsCancellationRequested)
         {
+            long began = Environment.TickCount64;
             int burst = Random.Shared.Next(1, MaxBurst + 1);
             await Task.WhenAll(Enumerable.Range(0, burst).Select(_ => Task.Run(CallAsync, CancellationToken.None)));
-            await Task.Delay(Random.Shared.Next(MaxRestMilliseconds), CancellationToken.None);
+            long room = leavesRoom ? Math.Min(8 * (Environment.TickCount64 - began), MaxRoomMilliseconds) : 0;
+            await Task.Delay(Random.Shared.Next(MaxRestMilliseconds) + (int)room, CancellationToken.None);
         }
     }
 

@@ -59,7 +59,7 @@ internal sealed class FleetRun(Fleet fleet, RunPlan plan) : IAsyncDisposable
 
         outages.Add((victim, from, Stopwatch.GetTimestamp()));
         await UntilEachWritesAsync(fleet.All);
-        TestContext.Progress.WriteLine(
+        TestContext.Out.WriteLine(
             $"{fault} of {victim.Name}: over after {Stopwatch.GetElapsedTime(from).TotalSeconds:F1} s"
         );
     }

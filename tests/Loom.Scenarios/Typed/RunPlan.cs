@@ -16,6 +16,12 @@ internal sealed record RunPlan(string Name, string[] Workloads, Anomaly Seeded =
         [nameof(SignUps)] = setup => new SignUps(setup),
     };
 
+    /// <summary>
+    /// Whether callers rest longer the slower their calls are. Otherwise they take all of a busy machine, and a process
+    /// that restarts there needs minutes to catch up.
+    /// </summary>
+    public bool LeavesRoom { get; init; }
+
     public static string[] AllWorkloads => [.. Known.Keys];
 
     public static RunPlan Parse(string line) => JsonSerializer.Deserialize<RunPlan>(line)!;

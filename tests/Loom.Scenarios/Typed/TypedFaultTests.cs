@@ -31,7 +31,7 @@ public sealed class TypedFaultTests
     [Test]
     public async Task Transactions_are_strictly_serializable_and_go_on_under_kills_pauses_and_cuts()
     {
-        await using FleetRun run = new(fleet, new RunPlan("faults", RunPlan.AllWorkloads));
+        await using FleetRun run = new(fleet, new RunPlan("faults", RunPlan.AllWorkloads) { LeavesRoom = true });
         await run.StartAsync();
         for (int round = 0; round < TestRun.Rounds; round++)
         {
@@ -45,6 +45,7 @@ public sealed class TypedFaultTests
             }
         }
 
+        await fleet.UntilAsync(() => run.Calls.Count() >= 1000, "there are enough calls to judge");
         await fleet.UntilAsync(() => run.Calls.Count(call => call.FollowedOthers) >= 50, "groups have formed");
         await run.StopAsync();
 
@@ -67,7 +68,7 @@ public sealed class TypedFaultTests
 
         await run.StopAsync();
 
-        TestContext.Progress.WriteLine($"200 pauses: {run.Summary()}");
+        TestContext.Out.WriteLine($"200 pauses: {run.Summary()}");
         Assert.That(await run.CheckAsync(MaxStallOfPause), Is.Empty);
         Assert.That(run.Calls.Where(call => call.HasFailed).Select(call => call.Error), Is.Empty);
     }
