@@ -64,7 +64,7 @@ internal sealed class KeysSampleTests
     }
 
     [Test]
-    [Needs(Need.Replica)]
+    [Needs(Need.Memory | Need.Replica)]
     public async Task Keys_are_written_read_listed_and_watched()
     {
         ILoomReplica store = SuiteStore.Open().Local();

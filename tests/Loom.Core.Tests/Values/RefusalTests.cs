@@ -29,6 +29,7 @@ public sealed partial class RefusalTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_plain_key_tests_an_object_as_its_real_type()
     {
         await using SuiteStore test = new();
