@@ -125,6 +125,7 @@ internal sealed class JobTakeoverTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_caller_that_waits_for_a_job_learns_that_the_worker_or_the_store_has_closed()
     {
         SuiteStore test = new();

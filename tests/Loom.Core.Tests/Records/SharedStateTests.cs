@@ -13,6 +13,7 @@ internal sealed class SharedStateTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Replica)]
     public async Task Views_of_one_user_share_leases_and_ids([Values] bool usesAuth)
     {
         ILoomStore store = SuiteStore.Open();
@@ -35,6 +36,7 @@ internal sealed class SharedStateTests
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.Replica)]
     public async Task A_user_gets_nothing_that_other_rights_have_reserved()
     {
         ILoomStore store = SuiteStore.Open();
