@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Client.Tests.Support;
 using Loom.Client.Translation;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
