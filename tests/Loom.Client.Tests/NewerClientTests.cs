@@ -1,4 +1,3 @@
-using Loom.TestNodes;
 using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
@@ -8,6 +7,7 @@ using Loom.Client.Tests.Support;
 using Loom.Client.Translation;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
+using Loom.TestNodes;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Tests;

@@ -1,6 +1,5 @@
 using Loom.Core.Tests.Records;
 using Loom.Store.Diagnostics;
-using Loom.Store.Locks;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

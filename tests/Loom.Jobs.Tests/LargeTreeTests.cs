@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -8,6 +9,7 @@ internal sealed class LargeTreeTests
 {
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task The_data_of_a_job_is_deleted_however_large_its_tree_is()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

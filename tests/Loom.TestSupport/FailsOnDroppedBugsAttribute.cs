@@ -47,7 +47,7 @@ public sealed class FailsOnDroppedBugsAttribute : Attribute, ITestAction
 
     internal static void Report(string text)
     {
-        ITest origin = TestExecutionContext.CurrentContext.CurrentTest;
+        Test origin = TestExecutionContext.CurrentContext.CurrentTest;
         lock (Gate)
         {
             Bugs.Add((origin, $"In work that {origin.Name} started: {text}"));

@@ -1,5 +1,5 @@
-using Loom.TestNodes;
 using Loom.Store.Model;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Client.Tests.Contract;

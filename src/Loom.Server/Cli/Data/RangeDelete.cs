@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Loom.Server.Cli.Shell;
 using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Data;
