@@ -52,7 +52,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     // A copy of the token, because calls that are under way may still need it after its source is disposed of.
     private readonly CancellationToken ending;
-    private readonly Task looking;
+    private readonly TimeSpan quietInterval;
+    private Task looking = Task.CompletedTask;
     private Task spacing = Task.CompletedTask;
     private Task compacting = Task.CompletedTask;
     private Task raising = Task.CompletedTask;
@@ -66,7 +67,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private long free = -1;
 
     /// <summary>
-    /// Starts the loop that checks space, compacts old versions, and expires leases and tokens for one replica.
+    /// Creates the loop that checks space, compacts old versions, and expires leases and tokens for one replica.
     /// </summary>
     /// <param name="node">The replica's Raft node.</param>
     /// <param name="machine">The replica's state machine.</param>
@@ -115,7 +116,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
         // Even an idle member must check the tokens six times within their TTL.
         long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);
-        looking = TickAsync(TimeSpan.FromTicks(quietTicks), ending);
+        quietInterval = TimeSpan.FromTicks(quietTicks);
     }
 
     /// <summary>Proposes the notes for the audit feed, and retries those that could not be committed.</summary>
@@ -145,6 +146,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     /// <summary>This member's estimate of the cluster time, in nanoseconds. Any thread may read it.</summary>
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
+
+    /// <summary>Starts the loop. Its first check runs at once, and may already propose a command.</summary>
+    public void Start() => looking = TickAsync(ending);
 
     /// <summary>Returns whether a put that adds this many bytes fits into the quota. Any thread may call it.</summary>
     public bool FitsQuota(long cost) => history.Fits(cost);
@@ -214,7 +218,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         closing.Dispose();
     }
 
-    private async Task TickAsync(TimeSpan quietInterval, CancellationToken stop)
+    private async Task TickAsync(CancellationToken stop)
     {
         try
         {

@@ -85,6 +85,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             time,
             log
         );
+        maintenance.Start();
         watches = new WatchDispatcher(
             machine.Watches,
             () => node.Status.Failure,
