@@ -1,9 +1,10 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>Builds the <see cref="StateContent"/> of a state that is being loaded, key by key.</summary>
-internal sealed class ContentLoader
+/// <param name="historyVersions">The expected number of versions that a later compaction will drop.</param>
+internal sealed class ContentLoader(int historyVersions = 0)
 {
-    private readonly List<(long Expiry, RecordMark Mark)> expiring = [];
+    private readonly List<(long Expiry, RecordMark Mark)> expiring = new(historyVersions);
     private readonly List<KeyVersion> newestTombstones = [];
     private ContentSums sums;
 

@@ -52,8 +52,10 @@ internal sealed class IndexRebuild : IRecordRebuild
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
 
-        // Size the list in advance, because one that grows by doubling takes up to three times the memory.
-        older = new((int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24));
+        // Size the lists in advance, because one that grows by doubling takes up to three times the memory.
+        int historyVersions = (int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24);
+        older = new(historyVersions);
+        Content = new(historyVersions);
     }
 
     /// <summary>True if large records arrive whole, as in a snapshot, and not in pieces.</summary>
@@ -73,7 +75,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// The hash, count and size of the records that the rebuilt index refers to, by which the state is verified (rule
     /// S5).
     /// </summary>
-    public ContentLoader Content { get; } = new();
+    public ContentLoader Content { get; }
 
     public bool WantsPreview => compactRevision > 0;
 
@@ -159,6 +161,9 @@ internal sealed class IndexRebuild : IRecordRebuild
             }
         }
 
+        // The record store takes its memory next, while this object is still alive.
+        older.Clear();
+        older.TrimExcess();
         Index = loader.Complete();
         ContentSums expected = named;
         if (Content.Sums != expected)

@@ -83,16 +83,24 @@ internal sealed class RecordLoad
 
     private RecordAddresses Run(IRecordRebuild rebuild, int pageBytes)
     {
+        // After a large delete the files hold far more records than the state, and a table that grows wastes memory.
+        long stored = 0;
         if (rebuild.WantsPreview && !HasWrongHints)
         {
-            ReadAll((long _, RecordKey at, in RecordHeader header, RecordMark _) => rebuild.Preview(at, header));
+            ReadAll(Preview);
         }
 
-        RecordAddresses addresses = new(pageBytes, rebuild.ExpectedRecords) { Begin = Extent.Begin };
+        RecordAddresses addresses = new(pageBytes, Math.Max(stored, rebuild.ExpectedRecords)) { Begin = Extent.Begin };
         ReadAll(Add);
         addMissing?.Invoke(rebuild, addresses);
         Finish(rebuild);
         return addresses;
+
+        void Preview(long address, RecordKey at, in RecordHeader header, RecordMark mark)
+        {
+            rebuild.Preview(at, header);
+            stored++;
+        }
 
         void Add(long address, RecordKey at, in RecordHeader header, RecordMark mark)
         {
