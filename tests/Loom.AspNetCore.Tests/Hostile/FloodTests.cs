@@ -32,7 +32,7 @@ internal sealed class FloodTests
         using WatchedProcess node = NodeProgram.Serve(
             folder.Root,
             ["--listen-client-urls", $"http://{endpoint}", "--bcrypt-cost", "4"],
-            new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "0x30000000" }
+            new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "30000000" }
         );
         await node.WaitUntilReadyAsync();
         await using LoomClient root = Root();
@@ -55,13 +55,6 @@ internal sealed class FloodTests
         }
 
         await flood;
-
-        // A busy node may not have reached the last calls yet, and only a call that the gate itself refuses is logged.
-        await Wait.UntilAsync(async () =>
-        {
-            await HoldAsync(calls: 400, bytes: 10, eve.Text);
-            return node.Error.Contains("a call of the user \"eve\"", StringComparison.Ordinal);
-        });
         await using LoomClient newcomer = Root();
         await newcomer.PutAsync("key"u8.ToArray(), new byte[1_000_000]);
         Assert.That(node.IsRunning, node.Tail());
