@@ -81,10 +81,10 @@ internal static class JobWrites
         Swap(before.Order, after.Order, writes);
         Swap(before.Slot, after.Slot, writes);
         Swap(before.Stop, after.Stop, writes);
-        if (from is not null && before.Stop is null && after.Stop is not null && to!.HasSteps)
+        if (from is not null && !MayHaveChildrenToStop(from.Record) && MayHaveChildrenToStop(to))
         {
-            // The job has just been stopped. With this wake key any worker stops its children, even if no worker is
-            // free to run the job itself (rule J13).
+            // With this wake key any worker stops the children, even if no worker is free to run the job itself
+            // (rule J13). The stop may be older than this change: a record shows steps only after its first claim.
             writes.Add(keys.Wake.Put(id + '\t'));
         }
 
@@ -161,6 +161,9 @@ internal static class JobWrites
                 keys.DataOf(after).Delete(Progress),
             ]
             : [];
+
+    private static bool MayHaveChildrenToStop(JobRecord? job) =>
+        job is { IsOpen: true, EndsAs: not null, HasSteps: true };
 
     private static JobKeys.Family FolderOf(JobKeys keys, string id, JobRecord job, DateTimeOffset now) =>
         job.State switch

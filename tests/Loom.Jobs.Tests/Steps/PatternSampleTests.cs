@@ -29,7 +29,8 @@ internal sealed class PatternSampleTests
     {
         await using SuiteStore test = new();
         await using WorkflowHost host = await StartAsync<Shipper>(test, new World());
-        (ILoomStore store, JobQueue jobs) = (test.Store, host.Jobs);
+        ILoomStore store = test.Store;
+        JobQueue jobs = host.Jobs;
         await jobs.EnqueueAsync(new Shipment(), new JobOptions { Id = "o" });
 
         Assert.That(await UpdateAsync("o"), Is.True);

@@ -87,7 +87,8 @@ internal sealed class StepQueue : IAsyncDisposable
     {
         JobWorkerOptions options = new();
         configure?.Invoke(options);
-        (SuiteProcess process, CancellationTokenSource stop) = (Test.StartProcess(), new());
+        SuiteProcess process = Test.StartProcess();
+        CancellationTokenSource stop = new();
         Task running = process.Store.Jobs(queue).RunWorkerAsync(HandleAsync, options, stop.Token);
         lock (workers)
         {

@@ -15,7 +15,8 @@ internal sealed class StepSampleTests
     public async Task A_cluster_is_built_after_its_approval_or_taken_back_without_one([Values] bool isApproved)
     {
         await using SuiteStore test = new();
-        (ILoomStore store, Cloud cloud) = (test.Store, new());
+        ILoomStore store = test.Store;
+        Cloud cloud = new();
         using IHost host = await StartAsync(test, cloud);
         JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
 

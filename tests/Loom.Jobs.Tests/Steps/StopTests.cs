@@ -56,6 +56,32 @@ public sealed class StopTests
         Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
     }
 
+    /// <summary>A job's record says that it has steps only when its first claim has ended, here after the cancel.</summary>
+    [Test]
+    public async Task A_cancel_during_the_first_claim_reaches_a_running_child_although_no_worker_is_free()
+    {
+        await using StepQueue queue = new();
+        Task RunUntilCancelledAsync(CancellationToken token) =>
+            Task.WhenAll(queue.Note("runs"), Task.Delay(Timeout.Infinite, token));
+        queue["main"] = job =>
+            Task.WhenAll(
+                job.CallChildAsync("long", 1, Of("long")),
+                job.StepAsync("keeps the claim", token => RunUntilCancelledAsync(token))
+            );
+        queue.Plain("long", (_, token) => RunUntilCancelledAsync(token));
+        Worker parents = queue.Start(options => options.Kinds = ["main"]);
+        queue.Start(options => options.Kinds = ["long"]);
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => queue.Notes == "runs, runs");
+
+        parents.Kill();
+        await queue.Jobs.CancelAsync(Id);
+        await queue.Test.AdvanceAsync(FromMinutes(1));
+
+        JobDetails child = await queue.EndAsync(Id + JobKeys.ChildSeparator + "long");
+        Assert.That(child.Info.State, Is.EqualTo(JobState.Cancelled));
+    }
+
     [TestCase("failure", JobState.Dead)]
     [TestCase("cancel", JobState.Cancelled)]
     [TestCase("deadline", JobState.Dead)]
