@@ -70,6 +70,21 @@ Dictionary<string, Func<Task<int>>> kinds = new()
 #endif
         return next.Length;
     },
+    ["transfer between two records"] = () =>
+        TogetherAsync(async first =>
+        {
+            for (int i = first; i < KeyCount; i += Callers)
+            {
+                long from = Random.Shared.NextInt64(loaded - 1);
+                await store.CommitAsync(async t =>
+                {
+                    Account payer = (await t.GetAsync(accounts, from))!;
+                    Account payee = (await t.GetAsync(accounts, from + 1))!;
+                    t.Put(accounts, payer.Id, payer with { Balance = payer.Balance - 1 });
+                    t.Put(accounts, payee.Id, payee with { Balance = payee.Balance + 1 });
+                });
+            }
+        }),
     ["50 records by an index"] = async () =>
     {
         LoomQuery<long, Account> query = byCustomer.EqualTo(Account.Open(Random.Shared.NextInt64(loaded)).Customer);

@@ -18,7 +18,15 @@ public sealed partial class LoomStore
     ) => WatchAsync(new WatchQuery(range) { From = from }, cancellationToken);
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default) =>
+        WatchAsync(query, share: null, cancellationToken);
+
+    /// <summary>Opens one watch whose events count towards the limit of a caller, if there is one.</summary>
+    internal IAsyncEnumerable<WatchBatch> WatchAsync(
+        WatchQuery query,
+        WatchShare? share,
+        CancellationToken cancellationToken
+    )
     {
         Access.ThrowIfClosed();
         WatchChecks.Check(query);
@@ -32,6 +40,7 @@ public sealed partial class LoomStore
         long now = Replica.Machine.ServingKeys.Revision;
         return ReadAsync(
             query.From.Number > 0 ? query : query with { From = new Revision(now + 1) },
+            share,
             cancellationToken
         );
     }
@@ -56,11 +65,12 @@ public sealed partial class LoomStore
 
     private async IAsyncEnumerable<WatchBatch> ReadAsync(
         WatchQuery query,
+        WatchShare? share,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         await Access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
-        await using LoomWatchStream stream = OpenWatches();
+        await using LoomWatchStream stream = OpenWatches(share);
         stream.Add(0, query);
 
         // From now on the end of the history also ends the watch. But the history may have ended before.

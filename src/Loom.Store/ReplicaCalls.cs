@@ -20,6 +20,14 @@ internal static class ReplicaCalls
     public static LoomWatchStream OpenWatches(this ILoomReplica store, WatchShare? share = null) =>
         ((LoomStore)store).OpenWatches(share);
 
+    /// <inheritdoc cref="LoomStore.WatchAsync(WatchQuery, WatchShare, CancellationToken)"/>
+    public static IAsyncEnumerable<WatchBatch> WatchAsync(
+        this ILoomReplica store,
+        WatchQuery query,
+        WatchShare? share,
+        CancellationToken token
+    ) => ((LoomStore)store).WatchAsync(query, share, token);
+
     /// <inheritdoc cref="LoomLeases.KeepAliveByIdAsync"/>
     public static Task<LeaseRenewal> KeepAliveByIdAsync(this ILoomReplica store, LeaseId id) =>
         ((LoomLeases)store.Leases).KeepAliveByIdAsync(id);

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.IO.Pipelines;
 using Google.Protobuf.Reflection;
 using Grpc.AspNetCore.Server;
 using Loom.AspNetCore.Etcd.Admission;
@@ -14,7 +15,7 @@ namespace Loom.AspNetCore.Etcd;
 /// </summary>
 internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
 {
-    private FrozenDictionary<string, MessageShape> shapes = FrozenDictionary<string, MessageShape>.Empty;
+    private FrozenDictionary<string, Input> inputs = FrozenDictionary<string, Input>.Empty;
 
     /// <summary>
     /// Learns the request type of each gRPC method. Call it when every service is mapped, before the first request.
@@ -28,12 +29,12 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
         Dictionary<string, MethodDescriptor> methods = services
             .SelectMany(service => service.Methods)
             .ToDictionary(method => $"/{method.Service.FullName}/{method.Name}", StringComparer.Ordinal);
-        shapes = served
+        inputs = served
             .Select(endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.FullName)
             .OfType<string>()
             .ToFrozenDictionary(
                 method => method,
-                method => MessageShape.Of(methods[method].InputType),
+                method => new Input(MessageShape.Of(methods[method].InputType), methods[method].IsClientStreaming),
                 StringComparer.OrdinalIgnoreCase
             );
     }
@@ -46,7 +47,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
         RunAsync(context, context.Request.Path.Value?.TrimEnd('/') ?? "", next);
 
     /// <summary>Returns whether a path is that of a gRPC method, whose requests this class measures.</summary>
-    public bool Measures(PathString path) => shapes.ContainsKey(path.Value ?? "");
+    public bool Measures(PathString path) => inputs.ContainsKey(path.Value ?? "");
 
     /// <summary>Wraps the bodies of a gRPC request and its response, and then calls <paramref name="next"/>.</summary>
     /// <param name="context">The request.</param>
@@ -54,29 +55,31 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
     /// <param name="next">Serves the request.</param>
     public Task RunAsync(HttpContext context, string method, RequestDelegate next)
     {
-        if (!shapes.TryGetValue(method, out MessageShape? shape))
+        if (!inputs.TryGetValue(method, out Input? input))
         {
             return next(context);
         }
 
-        MeasuredRequests requests = new(context.Request.BodyReader, shape, budget.Of(context), limits.BodyTimeout);
+        return input.IsStream && CallTicket.Of(context) is { } ticket
+            ? RunStreamAsync(context, ticket, input.Shape, next)
+            : RunAsync(context, context.Request.BodyReader, input.Shape, next);
+    }
+
+    private async Task RunStreamAsync(HttpContext context, CallTicket ticket, MessageShape shape, RequestDelegate next)
+    {
+        await using ReadAhead body = new(context.Request.BodyReader, ticket);
+        await RunAsync(context, body, shape, next);
+    }
+
+    private async Task RunAsync(HttpContext context, PipeReader body, MessageShape shape, RequestDelegate next)
+    {
+        MeasuredRequests requests = new(body, shape, budget.Of(context), limits.BodyTimeout);
         context.Features.Set<IRequestBodyPipeFeature>(requests);
         PacedResponse response = new(
             context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),
-            limits.ResponseTimeout,
-            CallTicket.Of(context) is { LoginFault: not null } stranger ? stranger : null
+            limits.ResponseTimeout
         );
         context.Features.Set<IHttpResponseBodyFeature>(response);
-        return RunAsync(context, next, requests, response);
-    }
-
-    private static async Task RunAsync(
-        HttpContext context,
-        RequestDelegate next,
-        MeasuredRequests requests,
-        PacedResponse response
-    )
-    {
         CallTicket.CurrentAccount = CallTicket.Of(context)?.Account;
         try
         {
@@ -92,4 +95,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
             await response.FinishAsync(context.RequestAborted);
         }
     }
+
+    /// <summary>What a method takes: the type of its requests, and whether one call may send many.</summary>
+    private sealed record Input(MessageShape Shape, bool IsStream);
 }

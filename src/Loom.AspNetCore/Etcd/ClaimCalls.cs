@@ -66,6 +66,8 @@ internal static class ClaimCalls
                 throw ClaimError.NotLeader();
             }
 
+            // An earlier claim may have a large value, for which this call was not charged. The wait does not need it.
+            claim = claim with { Value = default };
             Revision first = await line.WaitAsync(claim, ending);
             won = true;
             return (claim, first);

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -68,12 +69,16 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
         ServerCallContext context
     ) => streams.RunAsync(context, async ending =>
         {
-            await foreach (
-                ElectionLeader seen in new LockQueue(callers.For(context), request.Name.Memory).ObserveAsync(
-                    ending.Token
-                )
-            )
+            CallTicket? ticket = CallTicket.Of(context.GetHttpContext());
+            ILoomReplica caller = callers.For(context);
+            LockQueue line = new(caller, request.Name.Memory)
             {
+                WatchLeader = (query, token) => caller.WatchAsync(query, ticket?.Watches, token),
+            };
+            await foreach (ElectionLeader seen in line.ObserveAsync(ending.Token))
+            {
+                // The stream keeps the last leader, and a copy of it until the client has read that.
+                ticket?.Cover(2L * (seen.KeyValue.Key.Length + seen.KeyValue.Value.Length));
                 await responseStream.WriteAsync(Response(seen), ending.Token);
             }
         });

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Threading.Channels;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Admission;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -22,6 +23,9 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     /// The max number of renewals under way on one stream. Further requests wait until a response has gone out.
     /// </summary>
     private const int MaxPipelined = 1024;
+
+    /// <summary>The memory that a renewal is charged until its response has gone out.</summary>
+    private const int RenewalBytes = 128;
 
     private static readonly WriteOptions Unflushed = new(WriteFlags.BufferHint);
 
@@ -71,9 +75,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         ServerCallContext context
     )
     {
-        PipeWriter body = context.GetHttpContext().Response.BodyWriter;
         return streams.RunAsync(context, ending =>
-            KeepAliveAsync(callers.For(context), requestStream, responseStream, body, ending)
+            KeepAliveAsync(callers.For(context), requestStream, responseStream, context.GetHttpContext(), ending)
         );
     }
 
@@ -116,17 +119,17 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         ILoomReplica store,
         IAsyncStreamReader<Wire.LeaseKeepAliveRequest> requests,
         IServerStreamWriter<Wire.LeaseKeepAliveResponse> responses,
-        PipeWriter body,
+        HttpContext call,
         CancellationTokenSource ending
     )
     {
         Channel<Task<LeaseRenewal>> results = Channel.CreateBounded<Task<LeaseRenewal>>(
             new BoundedChannelOptions(MaxPipelined) { SingleReader = true, SingleWriter = true }
         );
-        Task reading = ReadAsync(store, requests, results.Writer, ending.Token);
+        Task reading = ReadAsync(store, requests, results, CallTicket.Of(call), ending.Token);
         try
         {
-            await SendAsync(results.Reader, responses, body, ending.Token);
+            await SendAsync(results.Reader, responses, call.Response.BodyWriter, ending.Token);
             ending.Token.ThrowIfCancellationRequested();
         }
         finally
@@ -183,7 +186,8 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     private static async Task ReadAsync(
         ILoomReplica store,
         IAsyncStreamReader<Wire.LeaseKeepAliveRequest> requests,
-        ChannelWriter<Task<LeaseRenewal>> results,
+        Channel<Task<LeaseRenewal>> results,
+        CallTicket? ticket,
         CancellationToken cancellationToken
     )
     {
@@ -191,18 +195,20 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         {
             while (await requests.MoveNext(cancellationToken))
             {
+                ticket?.Cover((long)results.Reader.Count * RenewalBytes);
+
                 // The stream's token is not passed. The renewal is on its way anyway, and a cancellable wait would cost
                 // more than the rest of it.
                 Task<LeaseRenewal> result = store.KeepAliveByIdAsync(new LeaseId(requests.Current.ID));
-                await results.WriteAsync(result, cancellationToken);
+                await results.Writer.WriteAsync(result, cancellationToken);
             }
 
-            results.Complete();
+            results.Writer.Complete();
         }
         // The stream ends in each case: the client has left, the connection has broken, or this side has cancelled.
         catch (Exception exception)
         {
-            results.TryComplete(exception is OperationCanceledException ? null : exception);
+            results.Writer.TryComplete(exception is OperationCanceledException ? null : exception);
         }
     }
 }

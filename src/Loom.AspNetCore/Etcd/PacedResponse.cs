@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Loom.AspNetCore.Etcd.Admission;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Etcd;
@@ -17,8 +16,7 @@ namespace Loom.AspNetCore.Etcd;
 /// </remarks>
 /// <param name="body">The server's own body of the response.</param>
 /// <param name="timeout">How long the client may take for each piece.</param>
-/// <param name="stranger">The call's ticket if its caller has not logged in, or else null.</param>
-internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan timeout, CallTicket? stranger = null)
+internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan timeout)
     : PipeWriter,
         IHttpResponseBodyFeature
 {
@@ -74,29 +72,6 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     }
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
-    {
-        ValueTask<FlushResult> flush = StartFlushAsync(cancellationToken);
-        return stranger is null || flush.IsCompleted ? flush : ChargeWhileWaitingAsync(stranger, flush);
-    }
-
-    /// <summary>
-    /// Charges a stream that waits for its client for a whole window, because it reads no requests meanwhile, and the
-    /// server buffers them unmeasured.
-    /// </summary>
-    private static async ValueTask<FlushResult> ChargeWhileWaitingAsync(CallTicket ticket, ValueTask<FlushResult> flush)
-    {
-        if (!ticket.TryTake(CallGate.WindowBytes))
-        {
-            ticket.Abort();
-            return await flush;
-        }
-
-        FlushResult result = await flush;
-        ticket.Give(CallGate.WindowBytes);
-        return result;
-    }
-
-    private ValueTask<FlushResult> StartFlushAsync(CancellationToken cancellationToken)
     {
         if (!IsSmall)
         {

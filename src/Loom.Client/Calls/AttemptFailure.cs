@@ -37,7 +37,11 @@ internal static class AttemptFailure
             return said;
         }
 
-        string text = $"The call to {server.Address} failed: {failure.Status.Detail.TrimEnd('.')}.";
+        string reason =
+            failure.Status.DebugException?.GetBaseException() is ObjectDisposedException
+                ? "its connection was closed"
+                : failure.Status.Detail.TrimEnd('.');
+        string text = $"The call to {server.Address} failed: {reason}.";
         return WasNotSent(failure) || failure.StatusCode == StatusCode.Unimplemented
             ? new LoomException(LoomErrorCode.NoQuorum, text, WriteOutcome.NotApplied, failure)
             : new OutcomeUnknownException(LoomErrorCode.NoQuorum, text, failure);

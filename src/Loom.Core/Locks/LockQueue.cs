@@ -34,6 +34,7 @@ internal sealed class LockQueue
     {
         ArgumentNullException.ThrowIfNull(store);
         this.store = store;
+        WatchLeader = store.WatchAsync;
         prefix = [.. name.Span, (byte)'/'];
     }
 
@@ -41,6 +42,9 @@ internal sealed class LockQueue
     /// A callback for each time that a caller finds another one before it in the lock's queue, and must wait.
     /// </summary>
     public Action? Waiting { get; init; }
+
+    /// <summary>Opens the watches of <see cref="ObserveAsync"/>. A server sets it to charge their events to a caller.</summary>
+    public Func<WatchQuery, CancellationToken, IAsyncEnumerable<WatchBatch>> WatchLeader { get; init; }
 
     /// <summary>Returns the key under which the owner of this lease waits for the lock, or holds it.</summary>
     public ReadOnlyMemory<byte> KeyOf(long lease) => (byte[])[.. prefix.AsSpan(..^1), .. SuffixOf(lease).Span];
@@ -216,8 +220,7 @@ internal sealed class LockQueue
                 History = history,
             };
             bool goesOn = true;
-            await using IAsyncEnumerator<WatchBatch> watch = store
-                .WatchAsync(query, cancellationToken)
+            await using IAsyncEnumerator<WatchBatch> watch = WatchLeader(query, cancellationToken)
                 .GetAsyncEnumerator(cancellationToken);
             while (goesOn && await NextAsync(watch).ConfigureAwait(false) is null)
             {

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Apply;
 
@@ -52,15 +53,53 @@ internal sealed class TurnKeys
     /// <summary>
     /// Returns whether a write to a range would cause a conflict for a transaction that has read these keys.
     /// </summary>
-    public bool IsDisturbedBy(KeyRange written) =>
-        (written.IsSingle ? keys.Contains(written) : keys.Any(key => written.Contains(key.Start.Span)))
-        || ranges.Exists(read => read.Overlaps(written) || MapKeys.MayDerive(written, read));
+    /// <exception cref="WorkExceededException">The comparisons have used up the meter's budget.</exception>
+    public bool IsDisturbedBy(KeyRange written, WorkMeter meter)
+    {
+        if (HasKeyIn(written, meter))
+        {
+            return true;
+        }
+
+        foreach (KeyRange read in ranges)
+        {
+            if (RangeConflicts.MayChange(written, read, meter))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>
     /// Returns whether a transaction on these keys and one on the keys of <paramref name="other"/> may conflict, so
     /// that one process must wait for the other.
     /// </summary>
-    public bool Meets(TurnKeys other) => IsDisturbedBy(other) || other.IsDisturbedBy(this);
+    /// <exception cref="WorkExceededException">The comparisons have used up the meter's budget.</exception>
+    public bool Meets(TurnKeys other, WorkMeter meter) =>
+        IsDisturbedBy(other, meter) || other.IsDisturbedBy(this, meter);
 
-    private bool IsDisturbedBy(TurnKeys other) => other.keys.Any(IsDisturbedBy) || other.ranges.Exists(IsDisturbedBy);
+    private bool IsDisturbedBy(TurnKeys other, WorkMeter meter) =>
+        other.keys.Concat(other.ranges).Any(written => IsDisturbedBy(written, meter));
+
+    private bool HasKeyIn(KeyRange written, WorkMeter meter)
+    {
+        if (written.IsSingle)
+        {
+            meter.ChargeSeek(written);
+            return keys.Contains(written);
+        }
+
+        foreach (KeyRange key in keys)
+        {
+            meter.Charge(WorkMeter.VisitBytes + key.Start.Length);
+            if (written.Contains(key.Start.Span))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 }

@@ -1,5 +1,6 @@
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Apply;
 
@@ -24,6 +25,10 @@ internal sealed class TurnQueue
     public const int MaxPlaces = 256;
 
     private const long LifetimeNanoseconds = TurnRequest.LifetimeMilliseconds * 1_000_000L;
+
+    // The work for which one call may compare keys. Every write pays the first, so it is about a millisecond.
+    private const long BudgetOfWrite = 1 << 20;
+    private const long BudgetOfPlace = 16 << 20;
 
     private readonly List<(TurnRequest Request, TurnKeys? Keys, long ClusterTime)> staged = [];
 
@@ -90,8 +95,13 @@ internal sealed class TurnQueue
     public bool HasRivals(TurnRequest request)
     {
         Place[] all = places;
-        TurnKeys? own = all.Length == 0 ? null : new(request.Keys);
-        return Array.Exists(all, place => place.Ticket != request.Ticket && place.IsAwaited && place.Keys.Meets(own!));
+        if (all.Length == 0)
+        {
+            return false;
+        }
+
+        IEnumerable<Place> others = all.Where(place => place.Ticket != request.Ticket);
+        return Conflicting(others, BudgetOfPlace, new TurnKeys(request.Keys).Meets).Any();
     }
 
     /// <summary>
@@ -138,9 +148,40 @@ internal sealed class TurnQueue
             ControlCommand => [],
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
-        return Array
-            .Find(all, place => place.IsAwaited && written.Exists(place.Keys.IsDisturbedBy))
+        return Conflicting(all, BudgetOfWrite, (keys, meter) => written.Exists(one => keys.IsDisturbedBy(one, meter)))
+            .FirstOrDefault()
             ?.AwaitEndAsync(Now + TurnRequest.MaxTurnMilliseconds, cancellationToken);
+    }
+
+    /// <summary>Returns the awaited places whose keys pass a test, as far as a budget of work reaches (rule S12).</summary>
+    /// <remarks>
+    /// The places beyond the budget count as no rivals. That can cost a conflict and a retry, but no wrong commit,
+    /// because a transaction's conditions protect it. Waiting for them would let one user hold up the keys of another.
+    /// </remarks>
+    private static IEnumerable<Place> Conflicting(
+        IEnumerable<Place> places,
+        long budget,
+        Func<TurnKeys, WorkMeter, bool> test
+    )
+    {
+        WorkMeter meter = new(budget);
+        foreach (Place place in places)
+        {
+            bool conflicts;
+            try
+            {
+                conflicts = place.IsAwaited && test(place.Keys, meter);
+            }
+            catch (WorkExceededException)
+            {
+                yield break;
+            }
+
+            if (conflicts)
+            {
+                yield return place;
+            }
+        }
     }
 
     private static void Expire(List<Place> queue, long clusterTime)
@@ -181,9 +222,7 @@ internal sealed class TurnQueue
     {
         Place[] all = places;
         int position = Array.FindIndex(all, place => place.Ticket == ticket);
-        return position < 0
-            ? null
-            : [.. all.Take(position).Where(place => place.IsAwaited && place.Keys.Meets(all[position].Keys))];
+        return position < 0 ? null : [.. Conflicting(all.Take(position), BudgetOfPlace, all[position].Keys.Meets)];
     }
 
     private sealed class Place(TurnQueue queue, long ticket, TurnKeys keys, long joinedAt)

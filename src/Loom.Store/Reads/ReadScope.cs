@@ -1,5 +1,6 @@
 using Loom.Raft.Model;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Reads;
 
@@ -14,6 +15,9 @@ internal readonly struct ReadScope
     /// A command with more ranges than this counts as a write of all keys. That bounds the work of a read.
     /// </summary>
     private const int MaxWrittenRanges = 64;
+
+    /// <summary>The work for which a read may compare its ranges with pending writes: about 10,000 short pairs.</summary>
+    private const long ComparisonBudget = 1 << 20;
 
     private static readonly KeyRange[] AllKeys = [KeyRange.All];
 
@@ -80,7 +84,11 @@ internal readonly struct ReadScope
             return lease.Index > lease.Applied ? lease.Index : 0;
         }
 
-        return lease.IndexFor(this, static (entry, scope) => scope.Overlaps(WrittenBy(entry)));
+        // Most reads meet no pending write, and must not allocate.
+        WorkMeter? meter = lease.Newest?.Index > lease.Applied ? new(ComparisonBudget) : null;
+        return lease.IndexFor((Scope: this, Meter: meter), static (entry, read) =>
+            read.Scope.MustAwait(entry, read.Meter!)
+        );
     }
 
     private static KeyRange RangeOf(RangeQuery query, long applied) =>
@@ -118,14 +126,27 @@ internal readonly struct ReadScope
         return written;
     }
 
-    private bool Overlaps(KeyRange[] written)
+    private bool MustAwait(PendingEntry entry, WorkMeter meter)
+    {
+        try
+        {
+            return Overlaps(WrittenBy(entry), meter);
+        }
+        catch (WorkExceededException)
+        {
+            // Waiting is always safe. Entries are checked from the newest, so this wait covers all unchecked ones.
+            return true;
+        }
+    }
+
+    private bool Overlaps(KeyRange[] written, WorkMeter meter)
     {
         foreach (KeyRange range in written)
         {
             for (int i = 0; i < (many?.Count ?? 1); i++)
             {
                 KeyRange read = many?[i] ?? one;
-                if (range.Overlaps(read) || MapKeys.MayDerive(range, read))
+                if (RangeConflicts.MayChange(range, read, meter))
                 {
                     return true;
                 }

@@ -70,6 +70,22 @@ internal sealed class TurnTests : HotKeyFixture
     }
 
     [Test]
+    public void A_place_with_very_long_ranges_costs_another_caller_little_and_holds_nothing_back()
+    {
+        TurnQueue queue = new() { Clock = () => 0 };
+        Note(queue, new TurnRequest(1, TurnStep.Join, [KeyRange.Prefix("a" + new string('/', 10_000))]));
+        KeyRange other = KeyRange.Prefix("b/");
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        Task? held = queue.HoldBack(new DeleteCommand(new(other)), default);
+        bool hasRivals = queue.HasRivals(new TurnRequest(2, TurnStep.Join, [other]));
+
+        Assert.That(GC.GetAllocatedBytesForCurrentThread() - before, Is.LessThan(1 << 20));
+        Assert.That(held, Is.Null);
+        Assert.That(hasRivals, Is.False);
+    }
+
+    [Test]
     public void The_queue_has_a_bound()
     {
         TurnQueue queue = new() { Clock = () => 0 };

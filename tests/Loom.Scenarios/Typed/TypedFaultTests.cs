@@ -5,7 +5,7 @@ namespace Loom.Scenarios.Typed;
 
 /// <summary>
 /// The fault test of the typed layer (rules X1 to X7), in real processes with each kind of store. The seeded faults show
-/// that the workloads meet each anomaly, and that the checker finds it. It judges stalls, so it runs alone.
+/// that the workloads meet each anomaly, and that the checker finds it. It measures stalls, so it runs alone.
 /// </summary>
 [Category(Tier.Slow)]
 [NonParallelizable]
@@ -45,7 +45,7 @@ public sealed class TypedFaultTests
             }
         }
 
-        await fleet.UntilAsync(() => run.Calls.Count() >= 1000, "there are enough calls to judge");
+        await fleet.UntilAsync(() => run.Calls.Count() >= 1000, "there are enough calls to check");
         await fleet.UntilAsync(() => run.Calls.Count(call => call.FollowedOthers) >= 50, "groups have formed");
         await run.StopAsync();
 

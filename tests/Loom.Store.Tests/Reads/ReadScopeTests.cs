@@ -55,6 +55,18 @@ public sealed class ReadScopeTests
     }
 
     [Test]
+    public void A_read_that_is_too_costly_to_compare_waits_for_all_that_it_has_not_checked()
+    {
+        ReadScope many = new([.. Enumerable.Range(0, 10_000).Select(i => KeyRange.Single($"k{i}"))]);
+        Assert.That(many.IndexBy(LeaseWith(Put("a"))), Is.Zero);
+        Assert.That(many.IndexBy(LeaseWith(Put("a"), Put("a"), Put("a"))), Is.EqualTo(12));
+
+        ReadScope deep = new(KeyRange.Prefix("k" + new string('/', 10_000)));
+        DeleteCommand delete = new(new DeleteOperation(KeyRange.Prefix("a")));
+        Assert.That(deep.IndexBy(LeaseWith(delete)), Is.EqualTo(11));
+    }
+
+    [Test]
     public void A_command_whose_keys_are_not_known_affects_each_read()
     {
         Command[] commands =

@@ -73,6 +73,21 @@ internal sealed class WorkBudgetTests
         Assert.That(Count(store, KeyRange.All), Is.EqualTo(1));
     }
 
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task The_setting_decides_how_large_an_atomic_write_may_be()
+    {
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();
+        LoomStore store = cluster[await cluster.LeaderAsync()];
+        await FillAsync(store, 300, 60_000);
+
+        await store.Cluster.ChangeSettingAsync("write-budget", "16MiB");
+        await Assert.ThatAsync(() => store.DeleteAsync(Keys), ErrorCode.IsThrown(LoomErrorCode.RequestTooExpensive));
+
+        await store.Cluster.ChangeSettingAsync("write-budget", "64MiB");
+        Assert.That((await store.DeleteAsync(Keys)).DeletedCount, Is.EqualTo(300));
+    }
+
     [TestCase(5000, 0, true)]
     [TestCase(1200, 60_000, false, Category = Tier.Slow)]
     public async Task A_revoke_deletes_all_keys_and_in_one_revision_if_that_fits(int keys, int length, bool isAtomic)

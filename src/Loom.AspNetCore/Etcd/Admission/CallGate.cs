@@ -126,7 +126,9 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
 
     private Task ServeAsync(HttpContext context, CallTicket ticket, RequestDelegate next)
     {
-        long unmeasured = ticket.LoginFault is null ? 0 : UnmeasuredBytes(context);
+        // HTTP/1.1 has no window. What it buffers belongs to the connection, and only strangers are charged for it.
+        bool isCharged = ticket.LoginFault is not null || HttpProtocol.IsHttp2(context.Request.Protocol);
+        long unmeasured = isCharged ? UnmeasuredBytes(context) : 0;
         if (!ticket.TryTake(CallBytes + BytesOf(context.Request.Headers) + unmeasured))
         {
             return RefuseAsync(context, Full(ticket.Account));

@@ -67,6 +67,16 @@ internal sealed class CallTicket(CallPool pool, Account account, HttpContext con
         return true;
     }
 
+    /// <summary>Charges what the call keeps for its requests or responses, as <see cref="TryCoverRequest"/> does.</summary>
+    /// <exception cref="LoomException">Overloaded: the account has no room for it.</exception>
+    public void Cover(long bytes)
+    {
+        if (!TryCoverRequest(bytes))
+        {
+            throw CallGate.ShareUsedUp(account);
+        }
+    }
+
     /// <summary>Resets the call's stream, unless the call has ended.</summary>
     public void Abort()
     {

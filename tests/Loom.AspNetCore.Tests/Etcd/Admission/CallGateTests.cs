@@ -141,6 +141,68 @@ internal sealed class CallGateTests
         Assert.That((await AskAsync(root, Create)).Canceled, Is.False);
     }
 
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_stream_that_sends_and_reads_nothing_is_reset_when_its_user_has_no_room()
+    {
+        await using TestNode node = await StartAsync(SmallPool);
+        using WatchCall stream = new Wire.Watch.WatchClient(node.Channel).Watch(await LogInAsync(node, "ann"));
+        Wire.WatchRequest refused = new()
+        {
+            CreateRequest = new() { Key = Key, StartRevision = -1 },
+        };
+        async Task SendAsync()
+        {
+            while (true)
+            {
+                await stream.RequestStream.WriteAsync(refused);
+            }
+        }
+
+        await Assert.ThatAsync(
+            () => SendAsync().WaitAsync(Wait.Timeout),
+            Throws.Exception.Not.TypeOf<TimeoutException>()
+        );
+        Assert.That(await PutAsync(node, await LogInAsync(node, "root")), Is.EqualTo(StatusCode.OK));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_burst_of_requests_on_a_stream_gets_all_its_responses_in_order()
+    {
+        const int Watches = 10_000;
+        await using TestNode node = await StartAsync(32 * SmallPool);
+        using WatchCall stream = new Wire.Watch.WatchClient(node.Channel).Watch(await LogInAsync(node, "ann"));
+        for (int i = 0; i < Watches; i++)
+        {
+            await stream.RequestStream.WriteAsync(Create);
+        }
+
+        for (int i = 0; i < Watches; i++)
+        {
+            await stream.ResponseStream.MoveNext().WaitAsync(Wait.Timeout);
+            Assert.That(stream.ResponseStream.Current.WatchId, Is.EqualTo(i));
+        }
+    }
+
+    [Test]
+    public async Task Observers_of_an_election_are_charged_for_the_value_of_its_leader()
+    {
+        await using TestNode node = await StartAsync(SmallPool);
+        await node.Store.PutAsync("k/1"u8.ToArray(), new byte[200_000]);
+        Wire.Election.ElectionClient elections = new(node.Channel);
+        Metadata ann = await LogInAsync(node, "ann");
+        using AsyncServerStreamingCall<Wire.LeaderResponse> first = elections.Observe(new() { Name = Key }, ann);
+        Assert.That(await first.ResponseStream.MoveNext());
+
+        using AsyncServerStreamingCall<Wire.LeaderResponse> second = elections.Observe(new() { Name = Key }, ann);
+
+        await Assert.ThatAsync(
+            () => second.ResponseStream.MoveNext(),
+            Throws.TypeOf<RpcException>().With.Message.Contains("too many requests")
+        );
+    }
+
     /// <summary>The pool is that of a heap of 768 MiB, and the event is twice the user's share for events.</summary>
     [Test]
     [Category(Tier.Slow)]
