@@ -89,6 +89,47 @@ internal sealed class SmallHeapTests
         }
     }
 
+    /// <summary>A lease has its own copy of each key.</summary>
+    [TestCase(60_000, Category = Tier.Slow)]
+    [TestCase(200, Category = Tier.Full)]
+    public async Task A_member_that_is_full_of_leased_keys_refuses_puts_starts_and_is_emptied(int keyLength)
+    {
+        using ProcessCluster cluster = new(["east"]);
+        await ServeAsync(cluster);
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        LeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromHours(1))).Id;
+        await FillUntilRefusedAsync(client, keyLength, lease);
+
+        cluster.Members[0].Kill();
+        await cluster.ServeAsync();
+
+        Assert.That(await client.DeleteInStepsAsync(KeyRange.All), Is.GreaterThan(1000));
+        await client.PutAsync("room", 1);
+    }
+
+    /// <summary>The memory of a deleted key is reused only for a key of about the same length.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_member_survives_being_filled_with_ever_longer_keys_and_a_restart_makes_room()
+    {
+        using ProcessCluster cluster = new(["east"]);
+        await ServeAsync(cluster);
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        foreach (int keyLength in (int[])[15_000, 30_000, 60_000])
+        {
+            await FillUntilRefusedAsync(client, keyLength, LeaseId.None);
+            if (await client.DeleteInStepsAsync(KeyRange.All) > 0)
+            {
+                await client.CompactAsync(await client.ReadBarrierAsync(), waitUntilFreed: true);
+            }
+        }
+
+        cluster.Members[0].Kill();
+        await cluster.ServeAsync();
+
+        await client.PutAsync("room", 1);
+    }
+
     [Test]
     [Category(Tier.Slow)]
     public async Task Puts_succeed_beside_costly_requests_and_no_member_ends()
@@ -164,6 +205,23 @@ internal sealed class SmallHeapTests
                 // It is refused for its cost, or has waited too long behind the others.
             }
         }
+    }
+
+    private static async Task FillUntilRefusedAsync(LoomClient client, int keyLength, LeaseId lease)
+    {
+        await Assert.ThatAsync(FillAsync, ErrorCode.IsThrown(LoomErrorCode.NoSpace).And.Message.Contains("memory"));
+
+        async Task FillAsync()
+        {
+            int inStep = 500_000 / keyLength;
+            for (int first = 0; ; first += inStep)
+            {
+                await client.TransactAsync(new Transaction([], [.. Enumerable.Range(first, inStep).Select(PutOf)], []));
+            }
+        }
+
+        PutOperation PutOf(int number) =>
+            new(Encoding.UTF8.GetBytes($"{number}".PadRight(keyLength, 'x')), default) { Lease = lease };
     }
 
     private static Task<ProcessCluster> ServeAsync(ProcessCluster cluster)

@@ -3,6 +3,7 @@ using Loom.Client.Calls;
 using Loom.Client.Options;
 using Loom.Testing;
 using Loom.Testing.Cluster;
+using Loom.TestSupport;
 using NUnit.Framework.Interfaces;
 using NUnit.Framework.Internal;
 
@@ -147,7 +148,10 @@ internal sealed class SuiteStore : IAsyncDisposable
     {
         LoomClientOptions own = new() { JsonOptions = options?.JsonOptions };
         server!.Configure(own);
-        ClientCore core = new(new ClientSettings(own) { TestTime = clock });
+
+        // A busy machine must not cause a retry, whose result would lack the values that a test compares.
+        TimeSpan? pingTimeout = run.Role == StoreRole.ClientWithLosses ? null : Wait.Timeout;
+        ClientCore core = new(new ClientSettings(own) { TestTime = clock, TestPingTimeout = pingTimeout });
         LoomClient client = new(new CallerCalls(core, new Credentials(null, null, null), isView: false));
         stores.Enqueue(client);
         return client;

@@ -19,6 +19,9 @@ internal sealed class PingTimeout
     private readonly Lock gate = new();
     private readonly FalseAlarms alarms = new();
 
+    /// <summary>A timeout that replaces the adaptive one, or null outside of tests.</summary>
+    public TimeSpan? Fixed { get; init; }
+
     /// <summary>
     /// Returns the timeout for a ping: three round trips, or more after false alarms, and always from 200 ms to 1 s.
     /// </summary>

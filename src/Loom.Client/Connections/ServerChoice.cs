@@ -22,7 +22,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private static readonly TimeSpan LongestHomePause = TimeSpan.FromSeconds(30);
 
     private readonly ServerList known = new(settings);
-    private readonly PingTimeout pings = new();
+    private readonly PingTimeout pings = new() { Fixed = settings.TestPingTimeout };
     private readonly CancellationTokenSource closed = new();
     private readonly Lock gate = new();
     private volatile ServerConnection? current;

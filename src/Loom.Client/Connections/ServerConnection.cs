@@ -319,7 +319,7 @@ internal sealed class ServerConnection : IDisposable
                 ? PingTimeout.Longest
                 : timeout.For(TimeSpan.FromTicks(Volatile.Read(ref slowestPing) / 100));
         long waited = Math.Min(silentTicks, ticksSincePing) - (Volatile.Read(ref uploadBytes) / UploadBytesPerTick);
-        bool isOverdue = !ping.IsCompleted && waited * TickInterval.Ticks >= limit.Ticks;
+        bool isOverdue = !ping.IsCompleted && waited * TickInterval.Ticks >= (timeout?.Fixed ?? limit).Ticks;
         if (isOverdue && health > ServerHealth.Silent)
         {
             _ = Task.Run(() => CheckSuspicionAsync(limit));

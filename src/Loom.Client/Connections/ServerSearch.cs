@@ -212,6 +212,10 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
                 LoomErrorCode.FeatureNotSupported
             );
         }
+        catch (RpcException failure) when (failure.StatusCode is StatusCode.PermissionDenied)
+        {
+            Fail(url, $"refuses this client: {failure.Status.Detail.TrimEnd('.')}.", LoomErrorCode.PermissionDenied);
+        }
         catch (Exception exception) when (exception is RpcException or TlsFileException or NotSupportedException)
         {
             string why = timeout.IsCancellationRequested ? "it did not respond in time" : ReasonOf(exception);

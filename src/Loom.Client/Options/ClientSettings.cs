@@ -37,6 +37,9 @@ internal sealed class ClientSettings(LoomClientOptions options)
     /// <summary>The clock of the test store that serves this client, or null outside of tests.</summary>
     public TimeProvider? TestTime { get; init; }
 
+    /// <summary>How long the client waits for a silent server, or null outside of tests.</summary>
+    public TimeSpan? TestPingTimeout { get; init; }
+
     /// <summary>
     /// The date on which the cluster agrees, which the client learns from the responses to its pings (rule T6).
     /// </summary>

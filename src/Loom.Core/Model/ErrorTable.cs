@@ -41,8 +41,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.RequestTooLarge,
             "request too large",
-            "A request holds at most 1.5 MiB by default, so that one write cannot hold up all others.",
-            "Split the value, or raise --max-request-bytes (LoomOptions.MaxRequestBytes) on every member."
+            "A request holds at most 1.5 MiB by default, so that one write cannot hold up all others. The index entries of one record take at most 4 MiB, and each has a copy of its key.",
+            "Split the value or the transaction, store many records with LoadAsync, or index fewer values. For larger requests, raise --max-request-bytes (LoomOptions.MaxRequestBytes) on every member."
         ),
         new(
             LoomErrorCode.NoQuorum,

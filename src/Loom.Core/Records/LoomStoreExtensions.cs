@@ -193,7 +193,7 @@ public static partial class LoomStoreExtensions
     /// that is full.
     /// </summary>
     /// <remarks>
-    /// Each step is durable. Readers see the keys go in their order, and one that is written meanwhile may stay. The
+    /// Each step is durable. Readers see the keys go step by step, and one that is written meanwhile may stay. The
     /// caller also needs the right to read the range. It cannot be called inside a transaction.
     /// </remarks>
     /// <param name="store">The store, or a fence on it.</param>

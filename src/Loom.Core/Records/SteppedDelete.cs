@@ -16,6 +16,9 @@ internal sealed class SteppedDelete(Action<long>? progress)
 {
     private const int MaxStepKeys = 1000;
 
+    // The map whose records were last deleted ahead of its indexes.
+    private MapKeys? emptied;
+
     /// <summary>The number of keys or records that the steps so far have deleted.</summary>
     public long Deleted { get; private set; }
 
@@ -56,6 +59,29 @@ internal sealed class SteppedDelete(Action<long>? progress)
     /// returns the rest of the range, or null at its end.</param>
     public async Task<long> RunAsync(KeyRange range, Func<KeyRange, int, Task<KeyRange?>> step)
     {
+        try
+        {
+            await RunStepsAsync(range, step).ConfigureAwait(false);
+            return Deleted;
+        }
+        catch (LoomException error) when (Deleted > 0)
+        {
+            throw Stopped(error);
+        }
+    }
+
+    /// <summary>Counts what a step has deleted, and reports the progress.</summary>
+    public void Add(long count)
+    {
+        if (count > 0)
+        {
+            Deleted += count;
+            progress?.Invoke(Deleted);
+        }
+    }
+
+    private static async Task RunStepsAsync(KeyRange range, Func<KeyRange, int, Task<KeyRange?>> step)
+    {
         int limit = MaxStepKeys;
         KeyRange? rest = range;
         while (rest is { } next)
@@ -71,22 +97,25 @@ internal sealed class SteppedDelete(Action<long>? progress)
             {
                 limit = Math.Max(1, limit / 4);
             }
-            catch (LoomException error) when (Deleted > 0)
-            {
-                throw Stopped(error);
-            }
         }
-
-        return Deleted;
     }
 
-    /// <summary>Counts what a step has deleted, and reports the progress.</summary>
-    public void Add(long count)
+    /// <summary>
+    /// Deletes the records of a map ahead of its indexes, although their keys come later. Otherwise a running application
+    /// would build the indexes again from those records, and its writes and this delete would fail meanwhile.
+    /// </summary>
+    private async Task EmptyAsync(ILoomKeys store, MapKeys map, KeyRange range, CancellationToken ct)
     {
-        if (count > 0)
+        emptied = map;
+        KeyRange records = range.Contains(map.Records.End.Span) ? map.Records : map.Records with { End = range.End };
+        try
         {
-            Deleted += count;
-            progress?.Invoke(Deleted);
+            await RunStepsAsync(records, (rest, limit) => DeleteFirstKeysAsync(store, rest, limit, ct))
+                .ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code))
+        {
+            // The map has so many indexes that one record exceeds the budget. It goes once they are dropped.
         }
     }
 
@@ -101,9 +130,14 @@ internal sealed class SteppedDelete(Action<long>? progress)
             return null;
         }
 
-        // The step ends with the definitions of a map's indexes, because their entries go with them.
         MapKeys? indexed = FirstMapWithIndexes(page);
-        KeyValue last = indexed is null ? page[^1] : page.Last(pair => indexed.IndexStates.Contains(pair.Key.Span));
+        if (indexed is not null && range.Contains(indexed.Records.Start.Span) && emptied?.Records != indexed.Records)
+        {
+            await EmptyAsync(store, indexed, range, ct).ConfigureAwait(false);
+            return range;
+        }
+
+        KeyValue last = indexed is null ? page[^1] : LastOfMap(read[0], indexed);
         KeyRange rest = Scan.Behind(range, last.Key, isDescending: false);
         DeleteResult result = await store.DeleteAsync(new KeyRange(page[0].Key, rest.Start), ct).ConfigureAwait(false);
         if (result.DeletedCount > 0)
@@ -120,6 +154,18 @@ internal sealed class SteppedDelete(Action<long>? progress)
 
         // The deleted key is the start of the rest, because the key behind it may be too long to be one.
         return read[0].HasMore || !ReferenceEquals(last, page[^1]) ? range with { Start = last.Key } : null;
+    }
+
+    /// <summary>
+    /// Returns the key with which a step ends that drops a map's indexes. If the page has all that is left of the map,
+    /// that goes in one write. Otherwise only the definitions go, and their entries follow them.
+    /// </summary>
+    private static KeyValue LastOfMap(RangeResult page, MapKeys map)
+    {
+        KeyRange whole = map.IndexStates with { End = map.Records.End };
+        bool isComplete = !page.HasMore || !whole.Contains(page.KeyValues[^1].Key.Span);
+        KeyRange step = isComplete ? whole : map.IndexStates;
+        return page.KeyValues.Last(pair => step.Contains(pair.Key.Span));
     }
 
     private static MapKeys? FirstMapWithIndexes(IReadOnlyList<KeyValue> page)
@@ -141,7 +187,7 @@ internal sealed class SteppedDelete(Action<long>? progress)
             error.Code,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"The delete has stopped halfway, and at least {Deleted:N0} are deleted. Repeat it to delete the rest. Its last step has failed with: {error.Text}"
+                $"The delete has stopped halfway, and at least {Deleted:N0} are deleted. A new call can delete the rest. Its last step has failed with: {error.Text}"
             ),
             error
         );

@@ -31,7 +31,7 @@ internal static class RaftEvents
     public static readonly EventId LastEntriesNotWritten = new(2021, nameof(LastEntriesNotWritten));
     public static readonly EventId LoopDidNotEnd = new(2022, nameof(LoopDidNotEnd));
     public static readonly EventId LoopEndedLate = new(2023, nameof(LoopEndedLate));
-    public static readonly EventId LeaderDiskHangs = new(2024, nameof(LeaderDiskHangs));
+    public static readonly EventId LeaderUnfit = new(2024, nameof(LeaderUnfit));
     public static readonly EventId RiskAccepted = new(2025, nameof(RiskAccepted));
     public static readonly EventId SnapshotDiscarded = new(2026, nameof(SnapshotDiscarded));
     public static readonly EventId PausedForSpace = new(2027, nameof(PausedForSpace));

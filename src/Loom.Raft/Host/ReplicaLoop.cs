@@ -145,8 +145,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         if (effects.Unfit && unfitLine.TryTake(at))
         {
             log.LogWarning(
-                RaftEvents.LeaderDiskHangs,
-                "The disk of this leader no longer responds, while a majority continues: another member becomes the leader. Check the disk of {Directory}",
+                RaftEvents.LeaderUnfit,
+                "This leader has fallen behind the majority, or its data differs, so another member becomes the leader. Unless the log names another cause, check the load of this machine and the disk of {Directory}",
                 running.Directory.Path
             );
         }

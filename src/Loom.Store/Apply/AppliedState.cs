@@ -52,6 +52,7 @@ internal sealed class AppliedState
         {
             IsAwaited = isAwaited,
             LeaseShare = Leases.UsedShare,
+            LeaseBytes = Leases.MemoryBytes,
         };
         Generation.PublishHistory(content.History);
     }

@@ -56,6 +56,12 @@ internal sealed class HistoryRoom(
     /// </summary>
     private const double KeyShareOfMemory = 0.45;
 
+    /// <summary>
+    /// The share of the process's memory that the keys may take together with the free blocks of deleted keys. It is
+    /// reached only if a full store is emptied and gets keys of another length. A restart frees those blocks.
+    /// </summary>
+    private const double KeyCapacityShareOfMemory = 0.55;
+
     /// <summary>The share of the process's memory that the budget of one write may be at most.</summary>
     private const double WriteShareOfMemory = 0.125;
 
@@ -99,7 +105,10 @@ internal sealed class HistoryRoom(
     /// </summary>
     public bool LacksMemory
     {
-        get => Volatile.Read(ref field) || FreeKeyBytes <= 0;
+        get =>
+            Volatile.Read(ref field)
+            || FreeKeyBytes <= 0
+            || machine.Current.Index.KeyCapacityBytes > RoomForIndex(KeyCapacityShareOfMemory);
         private set => Volatile.Write(ref field, value);
     }
 
@@ -128,7 +137,7 @@ internal sealed class HistoryRoom(
         }
     }
 
-    private long FreeKeyBytes => (long)(KeyShareOfMemory * MemoryBytes) - machine.Current.Index.KeyBytes;
+    private long FreeKeyBytes => RoomForIndex(KeyShareOfMemory) - machine.Current.Index.KeyBytes;
 
     private long QuotaBytes => settings.Now.EffectiveQuotaBytes;
 
@@ -149,7 +158,7 @@ internal sealed class HistoryRoom(
     {
         StateGeneration state = machine.Current;
         mostVersions = Math.Max(mostVersions, state.Versions);
-        LacksMemory = state.Index.LiveKeys * BytesOfVersion > LargestShareOfMemory * MemoryBytes;
+        LacksMemory = state.Index.LiveKeys * BytesOfVersion > RoomForIndex(LargestShareOfMemory);
         if (!raft.IsObserver && RevisionForMemory() > 0)
         {
             _ = Begin(RevisionForMemory, "the memory of this member", stop);
@@ -175,6 +184,9 @@ internal sealed class HistoryRoom(
     /// </summary>
     public Task MakeRoomAsync(long writeBytes, CancellationToken stop) =>
         Begin(() => RevisionThatDrops(Budget.BytesToFit(writeBytes), 0), "the quota", stop);
+
+    /// <summary>Returns how many bytes the leases and their copies of keys leave of a share of the memory.</summary>
+    private long RoomForIndex(double share) => Math.Max(0, (long)(share * MemoryBytes) - machine.Current.LeaseBytes);
 
     private long RevisionForExcess()
     {
@@ -205,7 +217,7 @@ internal sealed class HistoryRoom(
 
         long RevisionToFit(double share)
         {
-            long maxVersions = (long)(share * MemoryBytes / BytesOfVersion);
+            long maxVersions = (long)(RoomForIndex(share) / BytesOfVersion);
             return RevisionThatDrops(
                 0,
                 HistoryBudget.ExcessVersions(state.Versions, state.HistoryVersions, maxVersions)

@@ -16,6 +16,9 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
 {
     private const string Compacted = "Reads and watches of compacted revisions fail.";
 
+    private const string WriteBudget =
+        "A write that needs more work is refused, and all other writes wait while a large one is applied. Every member and observer needs a heap of twelve times this budget.";
+
     private readonly LoomOptions then = SharedSetting.InForce(after, own);
 
     public string Of(SharedSetting setting) =>
@@ -28,7 +31,9 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
         : setting == SharedSetting.History ? History()
         : setting == SharedSetting.FailoverDelay ? FailoverDelay(then.AutopilotFailoverDelay)
         : setting == SharedSetting.RemovalDelay ? RemovalDelay()
-        : PreferredDatacenters();
+        : setting == SharedSetting.WriteBudget ? WriteBudget
+        : setting == SharedSetting.PreferredDatacenters ? PreferredDatacenters()
+        : throw new ArgumentOutOfRangeException(nameof(setting));
 
     private static string FailoverDelay(TimeSpan delay) =>
         delay == TimeSpan.Zero

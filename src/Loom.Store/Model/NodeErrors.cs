@@ -213,7 +213,7 @@ internal static class NodeErrors
     public static LoomException NoMemory(long memoryBytes) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The live keys nearly fill the {memoryBytes >> 20} MiB of memory of this replica, so it refuses puts. Outcome of this write: not applied. Deletes and reads still work. Delete keys with DeleteInStepsAsync or loom del, or give each member more memory."
+            $"The live keys nearly fill the {memoryBytes >> 20} MiB of memory of this replica, so it refuses puts. Outcome of this write: not applied. Deletes and reads still work. Delete keys with DeleteInStepsAsync or loom del, or give each member more memory. If you have deleted many keys and this error stays, restart the members one by one."
         );
 
     public static LoomException NoDisk(string why) =>

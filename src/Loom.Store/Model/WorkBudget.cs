@@ -5,7 +5,7 @@ namespace Loom.Store.Model;
 /// and every replay refuses the same commands, whatever its own settings and memory are.
 /// </summary>
 /// <remarks>
-/// A write is first sent with a small budget that grows with its size. Nearly all writes need no more, so any number of
+/// A write is first sent with a small budget that grows with its size. Nearly all writes need no more, so hundreds of
 /// them may be under way. One that needs more is refused, and is sent again as a <i>large write</i> with the full
 /// budget. A replica sends only one of those at a time.
 /// </remarks>

@@ -63,6 +63,9 @@ internal sealed partial class KeyIndex
     /// <summary>The bytes that the keys take now, including deleted keys that are not trimmed yet.</summary>
     public long KeyBytes => entries.UsedBytes;
 
+    /// <summary>The bytes of all blocks for keys. A free block is reused only for a key of about the same length.</summary>
+    public long KeyCapacityBytes => entries.Bytes;
+
     /// <summary>The number of keys, including deleted keys that are not trimmed yet.</summary>
     public long KeyCount => entries.UsedBlocks;
 

@@ -460,9 +460,8 @@ internal sealed partial class StoreReplica
         int bytes = 0;
         try
         {
-            using IDisposable? permit = isLarge
-                ? await largeWrites.EnterAsync(command.Caller?.User, cancellationToken).ConfigureAwait(false)
-                : null;
+            using IDisposable? permit = await AwaitBudgetAsync(command, isLarge, cancellationToken)
+                .ConfigureAwait(false);
             response = await Send(command, write, history, isLarge, out bytes, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftException exception)

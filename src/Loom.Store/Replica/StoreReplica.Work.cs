@@ -41,6 +41,25 @@ internal sealed partial class StoreReplica
         }
     }
 
+    /// <summary>Waits until the budget of a write may be under way. Returns its permit, if it needs one.</summary>
+    private ValueTask<IDisposable?> AwaitBudgetAsync(Command command, bool isLarge, CancellationToken cancellationToken)
+    {
+        if (isLarge)
+        {
+            return largeWrites.EnterAsync(command.Caller?.User, cancellationToken)!;
+        }
+
+        if (FirstTries.UserOf(command) is not { Length: > 0 } user)
+        {
+            return default;
+        }
+
+        // The encoded bytes lie in a buffer of this thread, so they cannot be kept over the wait.
+        WorkBudget full = maintenance.WriteBudget;
+        int bytes = CommandWriter.Write(command, AgreedDate(), full, isFirstTry: true).Length;
+        return firstTries.EnterAsync(user, full.ForFirstTry(bytes).Bytes, cancellationToken)!;
+    }
+
     private bool IsEnding(long id) =>
         Machine.Current.NextLeaseExpiry == 0
         && Machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease lease) && lease.IsEnding);

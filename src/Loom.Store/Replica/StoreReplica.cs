@@ -31,6 +31,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly MaintenanceLoop maintenance;
     private readonly FeatureGate features;
     private readonly LargeWrites largeWrites;
+    private readonly FirstTries firstTries;
     private readonly BoundedReads bounded;
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
@@ -64,6 +65,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         this.time = time;
         features = new FeatureGate(node, ConfirmAsync);
         largeWrites = new LargeWrites(options.RequestTimeout);
+        firstTries = new FirstTries(options.RequestTimeout);
         Machine = machine;
         Options = options;
         Reads = new LocalReads(machine);

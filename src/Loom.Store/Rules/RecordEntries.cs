@@ -20,6 +20,14 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     /// </summary>
     private const int FewValuesBytes = 256;
 
+    /// <summary>
+    /// The max size of all entries of one record. A put pays only for the entries that it changes, so several puts could
+    /// otherwise grow a record until no budget allows its delete. That delete costs up to three times this size.
+    /// </summary>
+    private const long MaxEntriesBytes = WorkBudget.MinBytes / 4;
+
+    private const int EntryOverheadBytes = 128;
+
     private readonly List<NewUniqueValue> toCheck = [];
 
     // The new list of the current record: the id and the values of each index in which it has any.
@@ -52,6 +60,7 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         IndexList had = oldList is null ? default : IndexList.Read(oldList.AsMemory(listPrefix.Length)) ?? default;
         ChargeSearches(had);
         listParts.Clear();
+        long entriesBytes = 0;
         foreach (IndexState index in indexes)
         {
             _ = had.TryFind(index.IdBytes, out ReadOnlyMemory<byte> old);
@@ -60,11 +69,12 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
             {
                 listParts.Add(index.IdBytes);
                 listParts.Add(now);
+                entriesBytes += BytesOfEntries(index, id, now);
             }
         }
 
         ReplaceList(oldList, listPrefix);
-        return isTooLong ? LoomErrorCode.RequestTooLarge : 0;
+        return isTooLong || entriesBytes > MaxEntriesBytes ? LoomErrorCode.RequestTooLarge : 0;
     }
 
     /// <summary>
@@ -96,6 +106,17 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         }
 
         return 0;
+    }
+
+    private static long BytesOfEntries(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> values)
+    {
+        long bytes = 0;
+        foreach (ReadOnlyMemory<byte> value in new PackedParts(values))
+        {
+            bytes += EntryOverheadBytes + index.EntryPrefix.Length + value.Length + id.Length;
+        }
+
+        return bytes;
     }
 
     /// <summary>Charges the search for each index of the map in a record's list, which is linear.</summary>

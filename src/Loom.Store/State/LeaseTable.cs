@@ -42,6 +42,11 @@ internal sealed class LeaseTable : ILeaseKeys
     /// </summary>
     public const int MaxOwners = 10_000;
 
+    // The memory of one lease, and of one attached key beside its bytes: objects, nodes of trees, and the entry of a
+    // dictionary that has just doubled.
+    private const int LeaseBytes = 256;
+    private const int AttachedKeyBytes = 192;
+
     private static readonly ImmutableSortedSet<ReadOnlyMemory<byte>> NoKeys = ImmutableSortedSet.Create<
         ReadOnlyMemory<byte>
     >(ByteOrder.Instance);
@@ -52,6 +57,7 @@ internal sealed class LeaseTable : ILeaseKeys
     private readonly Dictionary<string, Owner> owners = new(StringComparer.Ordinal);
     private readonly LeasePool ordinary = new();
     private readonly LeasePool reserve = new();
+    private long keyBytes;
 
     public int Count => leases.Count;
 
@@ -67,6 +73,9 @@ internal sealed class LeaseTable : ILeaseKeys
     /// <summary>How many keys are attached to any lease.</summary>
     public int Keys => byKey.Count;
 
+    /// <summary>The memory of this table, which has its own copy of each attached key.</summary>
+    public long MemoryBytes => ((long)Count * LeaseBytes) + ((long)Keys * AttachedKeyBytes) + keyBytes;
+
     /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextExpiry => byExpiry.NextExpiry;
 
@@ -77,6 +86,7 @@ internal sealed class LeaseTable : ILeaseKeys
     public static LeaseTable Load(AllLeases leases, List<(ReadOnlyMemory<byte> Key, long Lease)> attached)
     {
         LeaseTable table = new();
+        table.byKey.EnsureCapacity(attached.Count);
         foreach (Lease lease in leases.InOrder)
         {
             if (table.leases.ContainsKey(lease.Id))
@@ -200,6 +210,7 @@ internal sealed class LeaseTable : ILeaseKeys
             }
 
             byKey.Remove(key);
+            keyBytes -= key.Length;
             old.Change().Remove(key);
         }
 
@@ -278,6 +289,7 @@ internal sealed class LeaseTable : ILeaseKeys
         KeptLease lease = leases[id];
         lease.Change().Add(key);
         byKey.Add(key, lease);
+        keyBytes += key.Length;
     }
 
     private sealed class KeptLease

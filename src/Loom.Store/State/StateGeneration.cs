@@ -18,6 +18,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     private AlarmTable publishedAlarms = state.Alarms;
     private PublishedAuth publishedAuth = new(state.Auth, state.Revision);
     private int publishedLeases = state.Leases.Count;
+    private long publishedLeaseBytes;
     private long publishedLeaseExpiry = state.Leases.NextExpiry;
     private long recordsHeld = content.Records;
     private long bytesHeld = content.Bytes;
@@ -43,6 +44,13 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
 
     /// <summary>How many leases there are.</summary>
     public int Leases => Volatile.Read(ref publishedLeases);
+
+    /// <inheritdoc cref="LeaseTable.MemoryBytes"/>
+    public long LeaseBytes
+    {
+        get => Volatile.Read(ref publishedLeaseBytes);
+        init => publishedLeaseBytes = value;
+    }
 
     /// <inheritdoc cref="LeaseTable.UsedShare"/>
     public double LeaseShare
@@ -163,6 +171,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
         Volatile.Write(ref recordsHeld, sums.Records);
         Volatile.Write(ref bytesHeld, sums.Bytes);
         Volatile.Write(ref publishedLeases, leases.Count);
+        Volatile.Write(ref publishedLeaseBytes, leases.MemoryBytes);
         LeaseShare = leases.UsedShare;
         Volatile.Write(ref publishedLeaseExpiry, leases.NextExpiry);
     }

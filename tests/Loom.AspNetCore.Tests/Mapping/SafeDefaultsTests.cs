@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Claims;
 using System.Security.Cryptography.X509Certificates;
+using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Mapping;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
@@ -85,6 +87,24 @@ internal sealed class SafeDefaultsTests
 
         await member.Store.Auth.DisableAsync();
         Assert.That(await PutAsync(other), Is.EqualTo(HttpStatusCode.Forbidden));
+    }
+
+    [Test]
+    public async Task A_client_that_an_endpoint_refuses_is_told_so_and_not_of_an_outage()
+    {
+        await using WebMember member = new([]);
+        member.AddLoom().AddClientEndpoint();
+        member.App.Use(_ => context => CallGate.RefuseAsync(context, EndpointProtection.NoAuthorization()));
+        member.App.MapLoom();
+        await member.App.StartAsync();
+        await using LoomClient client = new(new LoomClientOptions { Endpoints = [$"http://{member.ClientAddress}"] });
+
+        await Assert.ThatAsync(
+            () => client.PutAsync("k", 1),
+            ErrorCode.IsThrown(LoomErrorCode.PermissionDenied).And.Message.Contains("loom auth enable")
+        );
+        CommandRun put = await CommandRun.OfAsync("put", "k", "v", "--endpoints", member.ClientAddress);
+        Assert.That(put.Error, Does.Contain("loom auth enable"));
     }
 
     [TestCase(false, HttpStatusCode.Forbidden)]

@@ -81,11 +81,51 @@ internal sealed class WorkBudgetTests
         LoomStore store = cluster[await cluster.LeaderAsync()];
         await FillAsync(store, 300, 60_000);
 
-        await store.Cluster.ChangeSettingAsync("write-budget", "16MiB");
+        SettingChange change = await store.Cluster.ChangeSettingAsync("write-budget", "16MiB");
+        Assert.That(change.Effect, Does.Contain("heap"));
         await Assert.ThatAsync(() => store.DeleteAsync(Keys), ErrorCode.IsThrown(LoomErrorCode.RequestTooExpensive));
 
         await store.Cluster.ChangeSettingAsync("write-budget", "64MiB");
         Assert.That((await store.DeleteAsync(Keys)).DeletedCount, Is.EqualTo(300));
+    }
+
+    [TestCase(20_000, 10)]
+    [TestCase(200, 1000)]
+    [Category(Tier.Slow)]
+    public async Task A_record_grows_only_as_far_as_the_smallest_budget_can_delete_it(int idLength, int step)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<string, string[]> posts = store.Map<string, string[]>("posts");
+        posts.AddListIndex<string>("tags", tags => tags);
+        string id = new('a', idLength);
+        async Task GrowAsync()
+        {
+            for (int tags = step; ; tags += step)
+            {
+                await posts.PutAsync(id, [.. Enumerable.Range(0, tags).Select(tag => $"{tag:x}")]);
+            }
+        }
+
+        await Assert.ThatAsync(GrowAsync, ErrorCode.IsThrown(LoomErrorCode.RequestTooLarge));
+
+        await store.DeleteAsync(new MapKeys("posts").Records);
+        Assert.That(store.Replica.Machine.LastWork, Is.InRange(WorkBudget.MinBytes / 4, WorkBudget.MinBytes));
+    }
+
+    [Test]
+    public async Task A_user_s_first_tries_wait_for_its_own_and_not_for_those_of_another()
+    {
+        Replica.FirstTries tries = new(Wait.Timeout);
+        const long Half = Replica.FirstTries.MaxBytes / 2;
+        IDisposable first = await tries.EnterAsync("eve", Half, default);
+        Task<IDisposable> larger = tries.EnterAsync("eve", Half + 1, default).AsTask();
+        Task<IDisposable> small = tries.EnterAsync("eve", 1, default).AsTask();
+
+        using IDisposable other = await tries.EnterAsync("ann", Half + 1, default);
+        Assert.That(larger.IsCompleted || small.IsCompleted, Is.False);
+
+        first.Dispose();
+        await Task.WhenAll(larger, small);
     }
 
     [TestCase(5000, 0, true)]

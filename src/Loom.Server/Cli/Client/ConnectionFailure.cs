@@ -45,6 +45,14 @@ internal static class ConnectionFailure
             return CommandException.Failure(none.Text.TrimEnd('.'), "read the keys again, and start the command again");
         }
 
+        if (none.Code == LoomErrorCode.PermissionDenied)
+        {
+            return CommandException.Failure(
+                none.Text.TrimEnd('.'),
+                "the server is running; ask its operator for access"
+            );
+        }
+
         CommandException first =
             none.InnerException is TimeoutException
                 ? new CommandException(
