@@ -206,7 +206,7 @@ internal sealed class LoomWatchStream(
             {
                 await wait.WaitAsync(cancellationToken).ConfigureAwait(false);
             }
-            else if (share is { MaySend: false })
+            else if (share is { MaySend: false } && !reader.HasRemainder)
             {
                 await share.WaitToSendAsync(cancellationToken).ConfigureAwait(false);
             }
@@ -352,7 +352,12 @@ internal sealed class LoomWatchStream(
             Offer(watcher, new(watcher.Id, read.Batch, read.End));
         }
 
-        Reschedule(watcher, read.Rests);
+        // A remainder is sent next. So a stream holds only one, and no mark of progress overtakes it.
+        if (!reader.HasRemainder)
+        {
+            Reschedule(watcher, read.Rests);
+        }
+
         return read.Batch is not null || read.End is not null;
     }
 

@@ -89,9 +89,33 @@ internal sealed class SmallHeapTests
         }
     }
 
+    /// <summary>30 values are more than the limit for previous values, and 800 are more than the heap.</summary>
+    [TestCase(30, Category = Tier.Slow)]
+    [TestCase(800, Category = Tier.Full)]
+    public async Task A_watch_gets_each_event_of_a_huge_delete_and_the_previous_values_that_fit(int values)
+    {
+        using ProcessCluster cluster = new(["east"]);
+        await ServeAsync(cluster);
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        for (int i = 0; i < values; i++)
+        {
+            await client.PutAsync(Encoding.UTF8.GetBytes($"{i}"), new byte[1_000_000]);
+        }
+
+        Revision before = await client.ReadBarrierAsync();
+        await client.DeleteAsync(KeyRange.All);
+        WatchQuery query = new(KeyRange.All) { From = before.Next, IncludePrevious = true };
+        WatchBatch batch = await client.WatchAsync(query).FirstAsync().AsTask().WaitAsync(Wait.Timeout);
+
+        Assert.That(batch.Events.Count, Is.EqualTo(values));
+        Assert.That(batch.Events.Count(one => one.Previous is not null), Is.InRange(12, 14));
+        RangeQuery missing = new(KeyRange.Single(batch.Events[^1].KeyValue.Key)) { Revision = before };
+        Assert.That((await client.RangeAsync(missing)).KeyValues.Single().Value.Length, Is.EqualTo(1_000_000));
+    }
+
     /// <summary>A lease has its own copy of each key.</summary>
     [TestCase(60_000, Category = Tier.Slow)]
-    [TestCase(200, Category = Tier.Full)]
+    [TestCase(47, Category = Tier.Full)]
     public async Task A_member_that_is_full_of_leased_keys_refuses_puts_starts_and_is_emptied(int keyLength)
     {
         using ProcessCluster cluster = new(["east"]);
@@ -213,7 +237,7 @@ internal sealed class SmallHeapTests
 
         async Task FillAsync()
         {
-            int inStep = 500_000 / keyLength;
+            int inStep = Math.Min(5000, 500_000 / keyLength);
             for (int first = 0; ; first += inStep)
             {
                 await client.TransactAsync(new Transaction([], [.. Enumerable.Range(first, inStep).Select(PutOf)], []));

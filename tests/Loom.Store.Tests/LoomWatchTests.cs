@@ -231,6 +231,37 @@ internal sealed class LoomWatchTests
     }
 
     [Test]
+    public async Task Large_previous_values_come_in_small_batches_and_before_a_mark_of_progress([Values] bool isLive)
+    {
+        const int Keys = 9;
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await using LoomWatchStream stream = store.OpenWatches();
+        WatchQuery deletes = new(KeyRange.All) { IncludePrevious = true, IncludePuts = false };
+        stream.Add(1, isLive ? deletes : KeyRange.Single(B));
+        for (int i = 0; i < Keys; i++)
+        {
+            await store.PutAsync(A, new byte[600_000]);
+            await store.DeleteAsync(KeyRange.Single(A));
+        }
+
+        stream.Add(2, isLive ? KeyRange.Single(B) : deletes with { From = new Revision(1) });
+        List<long> revisions = [];
+        while (revisions.Count < Keys)
+        {
+            _ = stream.RequestProgress();
+            await stream.WaitToReadAsync();
+            Assert.That(stream.TryRead(out WatchMessage? message));
+            WatchBatch batch = message!.Batch!;
+            Assert.That(batch.Events.Count, Is.InRange(1, 2));
+            Assert.That(batch.Events.Select(one => one.Previous?.Value.Length), Is.All.EqualTo(600_000));
+            revisions.AddRange(batch.Events.Select(one => one.KeyValue.ModRevision.Number));
+            Assert.That(batch.Revision.Number, Is.InRange(revisions[^1], revisions[^1] + 1));
+        }
+
+        Assert.That(revisions, Is.Ordered.And.Unique);
+    }
+
+    [Test]
     public async Task Progress_of_a_stream_comes_behind_everything_up_to_it()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

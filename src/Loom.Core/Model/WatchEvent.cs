@@ -28,7 +28,7 @@ public sealed record WatchEvent : ILoomResult
 
     /// <summary>
     /// The key as it was before. It is null unless <see cref="WatchQuery.IncludePrevious"/> is set, the key existed,
-    /// and that version is not compacted.
+    /// and that version is not compacted. That option also says how many previous values one revision may have.
     /// </summary>
     public KeyValue? Previous { get; init; }
 }

@@ -34,6 +34,10 @@ public sealed record WatchQuery
     /// Whether each event should have the key as it was before, unless it did not exist or that version is compacted.
     /// This costs a read for each event.
     /// </summary>
+    /// <remarks>
+    /// The previous values of one revision may take a 64th of the replica's memory, which is 12 MiB in a container of
+    /// 1 GiB. Further events of that revision come without theirs. Read such a key at the revision before its event.
+    /// </remarks>
     public bool IncludePrevious { get; init; }
 
     /// <summary>

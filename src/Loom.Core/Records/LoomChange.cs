@@ -36,6 +36,7 @@ public sealed record LoomChange<TKey, TValue> : ILoomResult
 
     /// <summary>
     /// The record as it was before, or null if there was none, or if that version is compacted or cannot be read.
+    /// It is also null if one revision has replaced more than <see cref="WatchQuery.IncludePrevious"/> allows.
     /// </summary>
     public LoomRecord<TKey, TValue>? Previous { get; init; }
 

@@ -248,7 +248,7 @@ internal sealed class ApplierThread
         }
         context.Log.LogWarning(
             RaftEvents.SlowApply,
-            "Applying took {Seconds:0.0} s, and all writes waited on this member. The most of it was probably entry {Index}: {Kind} of {Bytes} bytes, for which {Keys} keys were looked at or changed; {Others} other entries were applied with it",
+            "Applying took {Seconds:0.0} s, and all writes waited on this member. The most of it was probably entry {Index}: {Kind} of {Bytes} bytes, with the work of {Keys} keys; {Others} other entries were applied with it",
             took / 1e9,
             heaviest.Index,
             applier.Describe(part.Entries[(int)(heaviest.Index - part.Entries[0].Index)]),

@@ -124,7 +124,12 @@ internal sealed class AppliedState
             Outcome = decision.Outcome,
             Hash = hash.End(staged.Batch, decision.Outcome),
             Result = decision.Result,
-            Keys = staged.KeysSeen + staged.Batch.Changes.Count,
+
+            // A command that has used up its budget keeps no changes, so its work is given as the keys of a walk.
+            Keys =
+                decision.Outcome.Code == (int)LoomErrorCode.RequestTooExpensive
+                    ? staged.Batch.Meter.Budget / WorkMeter.VisitBytes
+                    : staged.KeysSeen + staged.Batch.Changes.Count,
         };
     }
 

@@ -12,6 +12,18 @@ internal sealed class WatcherReader(WatchHub hub)
     private const int RecentPage = 256;
 
     /// <summary>
+    /// The max bytes of previous pairs in one revision. Further events come without theirs. A delete costs the same
+    /// whatever its values are, so those of one revision may be as large as the store, and a revision is never split.
+    /// </summary>
+    private static readonly long MaxPreviousBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 64;
+
+    // The events that were taken from a watcher, and did not fit into its batch because of the previous pairs.
+    private (List<PublishedEvent> Events, CaughtUp Step, bool Rests)? remainder;
+
+    /// <summary>True if the last read has kept events back. The next read must then be of the same watcher.</summary>
+    public bool HasRemainder => remainder is not null;
+
+    /// <summary>
     /// Reads a bounded number of a watcher's next events, which may need the disk. Only one thread at a time may call
     /// it for each watcher.
     /// </summary>
@@ -20,6 +32,12 @@ internal sealed class WatcherReader(WatchHub hub)
     /// watcher is idle.</returns>
     public WatchRead Read(Watcher watcher)
     {
+        if (remainder is { } kept)
+        {
+            remainder = null;
+            return watcher.End is { } why ? Ended(watcher, why) : Deliver(watcher, kept.Events, kept.Step, kept.Rests);
+        }
+
         List<PublishedEvent> found = [];
         long taken = watcher.Take(found, out bool rests);
         CaughtUp step = new(taken, taken, false);
@@ -42,9 +60,27 @@ internal sealed class WatcherReader(WatchHub hub)
             }
         }
 
+        return Deliver(watcher, found, step, rests);
+    }
+
+    private WatchRead Deliver(Watcher watcher, List<PublishedEvent> found, CaughtUp step, bool rests)
+    {
         try
         {
-            return new(Batch(watcher, found, step), null, rests);
+            WatchEvent[] events = Shape(watcher, found);
+            Revision through = new(step.Revision);
+            if (events.Length < found.Count)
+            {
+                remainder = (found[events.Length..], step, rests);
+                through = events[^1].KeyValue.ModRevision;
+            }
+
+            WatchBatch batch = new(through, events)
+            {
+                StoreRevision = new(step.Current),
+                IsCatchingUp = step.IsHistory,
+            };
+            return new(batch, null, rests && !HasRemainder);
         }
         catch (LoomException exception)
         {
@@ -60,19 +96,27 @@ internal sealed class WatcherReader(WatchHub hub)
         return new(null, why, true);
     }
 
-    private WatchBatch Batch(Watcher watcher, List<PublishedEvent> found, CaughtUp step)
+    /// <summary>Returns the events of the first revisions, until their previous pairs fill a batch.</summary>
+    private WatchEvent[] Shape(Watcher watcher, List<PublishedEvent> found)
     {
         WatchEvent[] events = new WatchEvent[found.Count];
+        long previousBytes = 0;
         for (int i = 0; i < events.Length; i++)
         {
-            events[i] = Shape(watcher, found[i]);
+            if (
+                previousBytes > Watcher.MaxTakenBytes
+                && found[i].Plain.KeyValue.ModRevision != events[i - 1].KeyValue.ModRevision
+            )
+            {
+                return events[..i];
+            }
+
+            bool hasRoom = previousBytes < Watcher.MaxTakenBytes + MaxPreviousBytes;
+            events[i] = hasRoom ? Shape(watcher, found[i]) : found[i].Plain;
+            previousBytes += events[i].Previous is { } pair ? pair.Key.Length + pair.Value.Length : 0;
         }
 
-        return new WatchBatch(new Revision(step.Revision), events)
-        {
-            StoreRevision = new Revision(step.Current),
-            IsCatchingUp = step.IsHistory,
-        };
+        return events;
     }
 
     /// <summary>
