@@ -9,7 +9,7 @@ internal static class AuthErrorTable
             LoomErrorCode.AuthenticationRequired,
             "authentication required",
             "Authentication is enabled, and the call came without a token.",
-            "Log in. With loom and etcdctl, add --user NAME:PASSWORD. With Loom.Client, set LoomClientOptions.User and Password. Other clients send the token with each call."
+            "Log in. On the command line, add --user NAME:PASSWORD. With Loom.Client, set LoomClientOptions.User and Password. Other clients send the token with each call."
         ),
         new(LoomErrorCode.UserNameEmpty, "user name empty", "The name of the user is empty.", "Give one."),
         new(LoomErrorCode.RoleNameEmpty, "role name empty", "The name of the role is empty.", "Give one."),
