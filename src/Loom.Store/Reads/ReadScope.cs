@@ -1,5 +1,4 @@
 using Loom.Raft.Model;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Reads;
