@@ -26,6 +26,14 @@ internal sealed class DeploymentTests
         WritesVersion2,
     }
 
+    /// <summary>The runs on all kinds of store share this object.</summary>
+    [SetUp]
+    public void ResetCounts()
+    {
+        updates = 0;
+        updatesOfNewMembers = 0;
+    }
+
     [Test]
     [Category(Tier.Slow)]
     public async Task Deployments_forth_and_back_under_load_lose_no_field()
