@@ -14,7 +14,7 @@ internal sealed class JobKeyReuseTests
 {
     [TestCase(5, Category = Tier.Slow)]
     [TestCase(4, Category = Tier.Full)]
-    [Needs(Need.Memory)]
+    [Needs(Need.Memory | Need.Replica)]
     public async Task Every_job_ends_and_leaves_nothing_whatever_takes_its_key(int seed)
     {
         await using SuiteStore test = new(new LoomOptions { PasswordCost = 4 });

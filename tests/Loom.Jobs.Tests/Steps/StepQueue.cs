@@ -149,7 +149,10 @@ internal sealed class StepQueue : IAsyncDisposable
             {
                 await Running.WaitAsync(Wait.Timeout);
             }
-            catch (LoomException) when (isKilled) { }
+            catch (Exception error) when (isKilled && error is LoomException or ObjectDisposedException)
+            {
+                // A kill closes the store or the client under the worker.
+            }
         }
     }
 }
