@@ -14,11 +14,14 @@ internal sealed class JobKeyReuseTests
 {
     [TestCase(5, Category = Tier.Slow)]
     [TestCase(4, Category = Tier.Full)]
-    [Needs(Need.Memory | Need.Replica)]
+    [Needs(Need.Memory)]
     public async Task Every_job_ends_and_leaves_nothing_whatever_takes_its_key(int seed)
     {
         await using SuiteStore test = new(new LoomOptions { PasswordCost = 4 });
-        JobQueue jobs = new(await UserOfQueueAsync(test.Store), "q");
+
+        // Only a replica can act as a user by its name, so a client runs without users.
+        ILoomStore store = test.Store is LoomClient ? test.Store : await UserOfQueueAsync(test.Store);
+        JobQueue jobs = new(store, "q");
         using CancellationTokenSource stop = new();
         JobWorkerOptions options = new()
         {
