@@ -128,6 +128,33 @@ internal sealed class WorkBudgetTests
         await Task.WhenAll(larger, small);
     }
 
+    [Test]
+    public async Task A_replica_proposes_only_a_part_of_a_user_s_flood_and_the_rest_afterwards()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(
+            out ImmediateNode node,
+            new LoomOptions { PasswordCost = 4, RequestTimeout = Wait.Timeout }
+        );
+        await store.Auth.AddUserAsync("root", "secret");
+        await store.Auth.GrantRoleAsync("root", "root");
+        await store.Auth.EnableAsync();
+        ILoomReplica user = store.As(LoomIdentity.FromUser("root"));
+        TaskCompletionSource committed = new();
+        int proposed = 0;
+        node.Delay = () =>
+        {
+            Interlocked.Increment(ref proposed);
+            return committed.Task;
+        };
+
+        Task[] flood = [.. Enumerable.Range(0, 1000).Select(_ => user.DeleteAsync(Keys))];
+        int underWay = Volatile.Read(ref proposed);
+        committed.SetResult();
+
+        await Task.WhenAll(flood);
+        Assert.That(underWay, Is.InRange(240, 256));
+    }
+
     [TestCase(5000, 0, true)]
     [TestCase(1200, 60_000, false, Category = Tier.Slow)]
     public async Task A_revoke_deletes_all_keys_and_in_one_revision_if_that_fits(int keys, int length, bool isAtomic)
