@@ -208,6 +208,7 @@ internal sealed class LoomWatchStream(
             }
             else if (share is { MaySend: false } && !reader.HasRemainder)
             {
+                // A stream with a remainder does not wait, because it would hold those events uncounted meanwhile.
                 await share.WaitToSendAsync(cancellationToken).ConfigureAwait(false);
             }
             else if (!Advance(current) && ++idle % StepsInARow == 0)

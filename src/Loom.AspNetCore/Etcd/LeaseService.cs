@@ -24,7 +24,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     /// </summary>
     private const int MaxPipelined = 1024;
 
-    /// <summary>The memory that a renewal is charged until its response has gone out.</summary>
+    /// <summary>The memory of one renewal under way. A stream stays charged for the most that it has had.</summary>
     private const int RenewalBytes = 128;
 
     private static readonly WriteOptions Unflushed = new(WriteFlags.BufferHint);

@@ -26,7 +26,8 @@ internal sealed class TurnQueue
 
     private const long LifetimeNanoseconds = TurnRequest.LifetimeMilliseconds * 1_000_000L;
 
-    // The work for which one call may compare keys. Every write pays the first, so it is about a millisecond.
+    // The work for which one call may compare keys. That of a write is small, because any write may pay it for
+    // the places of other users. That of a place must cover several groups with thousands of keys each.
     private const long BudgetOfWrite = 1 << 20;
     private const long BudgetOfPlace = 16 << 20;
 
