@@ -42,6 +42,10 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 
         if (result is null || !responses.TryHold(context.GetHttpContext().Response, bytes))
         {
+            // A read needs a little more memory than its result. With exactly that it would fail, and then wait for
+            // twice as much, which may not fit beside a slow client's response.
+            bytes += result is null ? 0 : bytes / 4;
+
             // Drop the result first, because a call that waits for memory must hold none.
             result = null;
             result = await ReadLargeAsync(store, query, bytes, context);
