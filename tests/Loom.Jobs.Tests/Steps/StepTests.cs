@@ -175,7 +175,7 @@ public sealed class StepTests
     {
         await using StepQueue queue = new();
         int tries = 0;
-        queue["main"] = async job =>
+        async Task WorkflowAsync(WorkflowContext job)
         {
             try
             {
@@ -189,7 +189,22 @@ public sealed class StepTests
             {
                 await queue.Note("finally");
             }
-        };
+        }
+
+        // A pause stops only timers. So the first handler must outlast it, or the paused worker may claim the job again.
+        TaskCompletionSource resumed = new();
+        queue.Plain("main", async (job, _) =>
+        {
+            Task pause = way == "lost" && tries == 0 ? resumed.Task : Task.CompletedTask;
+            try
+            {
+                await job.RunWorkflowAsync(WorkflowAsync, queue.Version);
+            }
+            finally
+            {
+                await pause;
+            }
+        });
         Task ShipAsync(CancellationToken ct) =>
             Interlocked.Increment(ref tries) > 1 ? Task.CompletedTask
             : way == "retry" ? throw new IOException("busy")
@@ -206,6 +221,7 @@ public sealed class StepTests
         await (way == "stop" ? first.StopAsync() : Task.CompletedTask);
         queue.Start();
         await queue.RunAsync(FromSeconds(10));
+        resumed.SetResult();
         await first.Process.ResumeAsync();
         await first.StopAsync();
 
