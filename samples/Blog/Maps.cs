@@ -34,8 +34,8 @@ internal sealed class Articles : LoomMap<long, Article>
     {
         BySlug = AddIndex("slug", article => article.Slug, unique: true);
         ByDate = AddIndex("date", article => article.CreatedAt);
-        ByAuthor = AddIndex("author", article => (article.AuthorId, article.CreatedAt));
-        ByTag = AddListIndex("tag", article => article.Tags.Select(tag => (tag, article.CreatedAt)));
+        ByAuthor = AddIndex("author", article => article.AuthorId, article => article.CreatedAt);
+        ByTag = AddListIndex("tag", article => article.Tags, article => article.CreatedAt);
     }
 
     public LoomIndex<string, long, Article> BySlug { get; }

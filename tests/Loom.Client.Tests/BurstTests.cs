@@ -88,9 +88,9 @@ internal sealed class BurstTests
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/pages");
-        LoomIndex<int, int, int> backwards = map.AddIndex("backwards", value => -value);
+        LoomIndex<int, int, int> backwards = map.AddIndex("backwards", value => value);
         await map.PutAsync(0, 0);
-        await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, key)));
+        await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, -key)));
 
         int before = server.Calls;
         LoomPage<int, int> first = await backwards.All().ToPageAsync(50);
@@ -112,8 +112,8 @@ internal sealed class BurstTests
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/lists");
-        LoomIndex<int, int, int> byFifty = map.AddIndex("fifty", value => value / 50);
-        await map.LoadAsync(Enumerable.Range(0, 150), value => value);
+        LoomIndex<int, int, int> byFifty = map.AddIndex("fifty", value => value);
+        await client.CommitAsync(t => Enumerable.Range(0, 150).ToList().ForEach(key => t.Put(map, key, key / 50)));
 
         int before = server.Calls;
         LoomPage<int, int> newest = await byFifty.All().Descending().ToPageAsync(20);

@@ -19,11 +19,15 @@ internal sealed class SmallHeapTests
         using ProcessCluster cluster = new(["east"]);
         await ServeAsync(cluster);
         await using LoomClient client = Probes.ClientOf(cluster.Members);
-        LoomMap<long, long> map = client.Map<long, long>("users");
-        map.AddIndex("email", id => $"user{id}@example.com", unique: true);
-        map.AddIndex("city", id => id % 100);
+        LoomMap<long, Resident> map = client.Map<long, Resident>("users");
+        map.AddIndex("email", user => user.Email, unique: true);
+        map.AddIndex("city", user => user.City);
         await Assert.ThatAsync(
-            () => map.LoadAsync(Enumerable.Range(0, 5_000_000).Select(id => (long)id), id => id),
+            () =>
+                map.LoadAsync(
+                    Enumerable.Range(0, 5_000_000).Select(id => new Resident(id, $"user{id}@example.com", id % 100)),
+                    user => user.Id
+                ),
             ErrorCode.IsThrown(LoomErrorCode.NoSpace)
         );
         long records = await map.All().CountAsync();
@@ -257,4 +261,6 @@ internal sealed class SmallHeapTests
 
         return cluster.ServeAsync();
     }
+
+    private sealed record Resident(long Id, string Email, int City);
 }

@@ -46,7 +46,6 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
     /// </summary>
     public async Task RunAsync(CancellationToken ending)
     {
-        map.Declaration!.Suspected += Wake;
         for (int failures = 0; !ending.IsCancellationRequested; )
         {
             try
@@ -65,8 +64,6 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
                 // The host stops, or the lease is lost.
             }
         }
-
-        map.Declaration.Suspected -= Wake;
     }
 
     private void Wake() => changes.Writer.TryWrite(true);

@@ -9,7 +9,7 @@ namespace Loom.Store.Hosting;
 /// <summary>
 /// The work on one index, in the one process that does it (<see cref="IndexMaintenance"/>). When a process takes that
 /// work over, it compares the index with all records once. In a deployment, that happens just after the last old
-/// process has stopped. So a selector whose result has changed is noticed, even if its text has not.
+/// process has stopped. So a new upgrade function that changes indexed values is noticed.
 /// </summary>
 internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout index, ILogger? log)
 {
@@ -28,7 +28,7 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
 
     public async Task DoAsync(StoredIndex stored, CancellationToken ct)
     {
-        if ((!isCompared || !stored.IsBuilt || index.IsSuspect) && IsDue(failedAt))
+        if ((!isCompared || !stored.IsBuilt) && IsDue(failedAt))
         {
             await BuildAsync(stored, ct).ConfigureAwait(false);
         }
@@ -64,7 +64,6 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
                 await builder.NoteAsync(MapKeys.Problem, null, ct).ConfigureAwait(false);
             }
 
-            index.IsSuspect = false;
             isCompared = false;
             long indexed = await builder.BuildAsync(ct).ConfigureAwait(false);
             await builder.NoteAsync(MapKeys.Problem, null, ct).ConfigureAwait(false);

@@ -63,7 +63,7 @@ public sealed partial class LoomBuilder
         Services.AddSingleton(provider =>
         {
             TMap map = create(provider);
-            map.Indexes.Declare(map.Store);
+            map.Indexes.Declare();
             return map;
         });
         return this;

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -13,21 +12,24 @@ namespace Loom.Store.Model;
 /// <param name="Type">The forms of the parts of its values, such as <c>string, integer</c>.</param>
 /// <param name="IsUnique">Whether the store refuses a write that gives a record a value that another record
 /// has.</param>
-/// <param name="Selector">The source text of its selector, such as <c>_.Email</c>. Empty if the compiler gave
-/// none.</param>
-internal sealed record IndexDefinition(string Name, string Type, bool IsUnique, string Selector)
+/// <param name="Selector">How the values are computed from a record.</param>
+internal sealed record IndexDefinition(
+    string Name,
+    string Type,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] bool IsUnique,
+    IndexSelector Selector
+)
 {
     private const int HashDigits = 8;
 
     /// <summary>
     /// The id that names the index in keys, for example <c>email:u5f3a09c1</c>. It has the name, u for unique or n for
-    /// not unique, and a hash of the type and the selector. So a changed index is another index, and two versions of an
+    /// not unique, and a hash of the whole definition. So a changed index is another index, and two versions of an
     /// application never write into each other's entries.
     /// </summary>
     [JsonIgnore]
     public string Id =>
-        $"{Name}:{(IsUnique ? 'u' : 'n')}"
-        + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Type}\n{Selector}")))[..HashDigits];
+        $"{Name}:{(IsUnique ? 'u' : 'n')}" + Convert.ToHexStringLower(SHA256.HashData(Write()))[..HashDigits];
 
     /// <summary>
     /// Returns the name of the index with this id. It accepts any text, because apply reads ids from keys that any
@@ -53,10 +55,15 @@ internal sealed record IndexDefinition(string Name, string Type, bool IsUnique, 
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, IndexDefinitionJson.Default.IndexDefinition);
 
     /// <summary>Describes the index for an error message, as in <c>unique string from _.Email</c>.</summary>
-    public override string ToString() =>
-        $"{(IsUnique ? "unique " : "")}{Type}{(Selector == "" ? "" : " from " + Selector)}";
+    public override string ToString() => $"{(IsUnique ? "unique " : "")}{Type} from {Selector}";
 }
 
-[JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true,
+    UseStringEnumConverter = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+    MaxDepth = 256
+)]
 [JsonSerializable(typeof(IndexDefinition))]
 internal sealed partial class IndexDefinitionJson : JsonSerializerContext;

@@ -198,11 +198,6 @@ internal sealed class CommitCall : IDisposable
     /// <returns>The revision of the commit, or null if nothing was applied and the function should run again.</returns>
     private async ValueTask<Revision?> CommitAsync(Commit commit, Transaction transaction, long revisionRead)
     {
-        foreach (MapIndexes map in commit.Maps)
-        {
-            await map.RequireFitAsync(call.Token).ConfigureAwait(false);
-        }
-
         int losses = call.Losses;
         try
         {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 
 namespace Loom.Store.Records;
 
@@ -12,6 +13,9 @@ internal sealed record IdConversion(Type ValueType, Func<object, object?> ToValu
     /// The functions that the application has registered, or null if Loom has recognized the type itself.
     /// </summary>
     public (Delegate ToValue, Delegate FromValue)? Registration { get; init; }
+
+    /// <summary>The property that holds the id's value, or null if a function computes that value.</summary>
+    public PropertyInfo? Property { get; init; }
 
     /// <summary>
     /// Returns the conversion of a type: the registered one, or else one that is found by reflection.

@@ -72,7 +72,10 @@ internal static class IdShapes
 
         MethodInvoker get = MethodInvoker.Create(only.Property.GetMethod!);
         ConstructorInvoker create = ConstructorInvoker.Create(only.Constructor);
-        IdConversion conversion = new(only.Property.PropertyType, id => get.Invoke(id), value => create.Invoke(value));
+        IdConversion conversion = new(only.Property.PropertyType, id => get.Invoke(id), value => create.Invoke(value))
+        {
+            Property = only.Property,
+        };
         return IgnoresCase(conversion)
             ? throw Refusal(
                 type,
@@ -129,7 +132,7 @@ internal static class IdShapes
     private static NotSupportedException Refusal(Type type, string reason) =>
         new(
             type.Name.Contains("AnonymousType", StringComparison.Ordinal)
-                ? "It is an anonymous type. Write a tuple instead: (x.A, x.B) in place of new { x.A, x.B }."
+                ? "It is an anonymous type. Pass one selector for each part: x => x.A, x => x.B in place of x => new { x.A, x.B }."
                 : $"{type.Name} {reason}. If it is an id, call LoomKeyTypes.Register<{type.Name}, TValue>(toValue, fromValue) before you create the map."
         );
 }

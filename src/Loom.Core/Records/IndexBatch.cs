@@ -63,14 +63,17 @@ internal sealed class IndexBatch
     public bool IsPending(KeyValue record) => pending.Contains(IdOf(record));
 
     /// <summary>
-    /// Returns whether the selector returns other values for a record than its stored entries have. A pending record
+    /// Returns whether this process reads other values for a record than its stored entries have. A pending record
     /// never differs. Neither does a record that this process cannot read, because a process that can read it has
     /// indexed it.
     /// </summary>
     public bool Differs(KeyValue record) =>
         !IsPending(record)
-        && index.TryValuesOf(record, out _) is { } values
-        && !AreSame(values, stored.GetValueOrDefault(IdOf(record)));
+        && (
+            index.TryValuesOf(record, out LoomException? fault) is { } values
+                ? !AreSame(values, stored.GetValueOrDefault(IdOf(record)))
+                : fault?.Code == LoomErrorCode.IndexNotBuilt
+        );
 
     private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));
 

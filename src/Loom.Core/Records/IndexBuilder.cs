@@ -103,7 +103,7 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         {
             IndexValues? values = index.TryValuesOf(record, out LoomException? fault);
             PendingFault ??= fault;
-            if (values is not null && IndexBatch.AreSame(values, index.TryValuesOf(record, out _)))
+            if (values is not null)
             {
                 readable.Add((record, values));
             }
@@ -169,16 +169,7 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     }
 
     private Task ReindexAsync(StoredIndex stored, KeyValue[] records, CancellationToken ct) =>
-        SendAsync([IsSame(stored)], [.. records.Select(record => (record, StableValuesOf(record)))], ct);
-
-    /// <summary>
-    /// Returns the indexed values of a record, and throws if two reads of the record differ in them. A property that an
-    /// old record lacks may get a new default at each read, such as a new Guid.
-    /// </summary>
-    private IndexValues StableValuesOf(KeyValue record) =>
-        index.ValuesOf(record) is var values && IndexBatch.AreSame(values, index.ValuesOf(record))
-            ? values
-            : throw IndexErrors.Unstable(map, index, KeyText.Of(record.Key));
+        SendAsync([IsSame(stored)], [.. records.Select(record => (record, index.ValuesOf(record)))], ct);
 
     private async Task SendAsync(
         Compare[] conditions,

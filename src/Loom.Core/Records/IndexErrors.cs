@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Store.Model;
+using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
@@ -79,29 +80,48 @@ internal static class IndexErrors
             $"The index '{index.Name}' of the map '{map.Name}' was not built at revision {at}. Nothing was read. Begin the query again, without a revision."
         );
 
-    public static LoomException OtherSelector(MapIndexes map, IndexLayout index) =>
+    public static NotSupportedException NotJson(MapIndexes map, string index) =>
+        ValueErrors.Refuse(
+            $"The map '{map.Name}' cannot have the index '{index}', because an index reads the JSON of the records",
+            "Store them with LoomSerializer.Json, which is the default, and without ReferenceHandler.Preserve. Put raw bytes into a property of a record."
+        );
+
+    public static NotSupportedException CannotCompute(MapIndexes map, string index, Exception reason) =>
+        ValueErrors.Refuse(
+            $"The index '{index}' of the map '{map.Name}' cannot be computed from what is stored: {reason.Message}",
+            "Any value can be indexed if you store it in an automatic property, which you set whenever you write the record.",
+            reason
+        );
+
+    public static NotSupportedException DiffersInOlderVersion(MapIndexes map, IndexLayout index) =>
+        ValueErrors.Refuse(
+            $"The index '{index.Name}' of the map '{map.Name}' reads the stored JSON, and finds another value in the version of KeepWritingVersion",
+            "If you have renamed the indexed property, keep its stored name with [JsonPropertyName]. Otherwise add the index only after you have removed KeepWritingVersion."
+        );
+
+    public static LoomException ReadsOtherValue(MapIndexes map, IndexLayout index, string record) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The selector of the index '{index.Name}' of the map '{map.Name}' gives other values than the stored entries have. Code that it calls has changed, or it does not depend on the record alone. Nothing was read or applied. "
+            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an initializer or an upgrade function supplies the value. If it is a constant default, declare it with [DefaultValue] on the property. Otherwise store it: call UpdateAsync(key, old => old) for each record."
                 + (
-                    map.IsDeclared
-                        ? "Loom rebuilds the index when the older processes have stopped. To change it while they run, give it a new name."
-                        : "Call its RebuildAsync."
+                    index.Definition.IsUnique
+                        ? " A unique index refuses that until it is built, so drop the index first, and add it again afterwards."
+                        : ""
                 )
         );
 
-    public static LoomException Unstable(MapIndexes map, IndexLayout index, string record) =>
+    public static LoomException CannotIndex(string record, Exception reason) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The selector of the index '{index.Name}' of the map '{map.Name}' gives another value each time for the record {KeyText.Show(record)}. Probably that record lacks a property whose default is a new Guid or the time. The index is not built. Store the property first: call UpdateAsync(key, old => old) for each such record."
+            $"The record {KeyText.Show(record)} cannot be indexed. {reason.Message}",
+            WriteOutcome.NotApplied,
+            reason
         );
 
-    public static LoomException SelectorThrew(string index, string record, Exception inner) =>
+    public static LoomException EntryWithoutRecord(MapIndexes map, IndexLayout index) =>
         new(
-            LoomErrorCode.UnreadableRecord,
-            $"The selector of the index '{index}' has thrown for the record {KeyText.Show(record)}: {inner.Message.TrimEnd('.')}. Correct the record, or let the selector return null for it.",
-            WriteOutcome.NotApplied,
-            inner
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index.Name}' of the map '{map.Name}' has an entry without a record. Nothing was applied. Call DropIndexAsync, and then RebuildAsync."
         );
 
     public static LoomException Dropped(MapIndexes map, IndexLayout index) =>

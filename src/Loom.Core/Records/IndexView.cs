@@ -40,7 +40,6 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             return new(AtRevisionOf(first, records[0]), null);
         }
 
-        await map.RequireFitAsync(ct).ConfigureAwait(false);
         for (Backoff backoff = new(map.Timeout); ; consistency = ReadConsistency.Local)
         {
             if (await TryOpenAsync(reader, map, index, first, consistency, ct).ConfigureAwait(false) is { } view)

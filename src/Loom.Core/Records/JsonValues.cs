@@ -24,6 +24,9 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
     public ValueFormat Format { get; }
 
+    /// <summary>The serializer's description of the JSON: which members it has, and under which names.</summary>
+    public JsonTypeInfo Contract => type;
+
     public byte[] Serialize(T value) =>
         value is null ? JsonSerializer.SerializeToUtf8Bytes(value, type) : Format.WriteTested(value);
 

@@ -72,7 +72,7 @@ internal sealed class KeyFormat
         {
             throw new ArgumentNullException(
                 nameof(key),
-                "A key cannot be null, and an index has no entries for null. To find such records, index whether the value is missing, as in: loan => loan.Returned is null."
+                "A key cannot be null, and an index has no entries for null. To find such records, index whether the value is missing, as in: loan => loan.Returned == null."
             );
         }
 

@@ -30,8 +30,8 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
     /// the same: queries find them all, and no further record can take such a value.
     /// </exception>
     /// <exception cref="LoomException">
-    /// UnreadableRecord, if a record cannot be read or the selector throws for it. Correct what the message names, and
-    /// call again. IndexNotBuilt, if the index was dropped meanwhile.
+    /// UnreadableRecord, if a record cannot be read. IndexNotBuilt, if a record does not store its indexed value, or
+    /// the index was dropped meanwhile. Correct what the message names, and call again.
     /// </exception>
     public async Task<long> RebuildAsync(CancellationToken cancellationToken = default)
     {

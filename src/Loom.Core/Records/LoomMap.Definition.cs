@@ -1,90 +1,10 @@
-using System.Runtime.CompilerServices;
-using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom;
 
-// The indexes and the version of a map.
+// How a map changes between releases: its version, and the indexes that it gives up.
 public partial class LoomMap<TKey, TValue>
 {
-    /// <summary>
-    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of
-    /// this object, and 16 at most. A map that is registered with <c>AddMap</c> builds a new or changed index by
-    /// itself. For any other map that has records already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>
-    /// once.
-    /// </summary>
-    /// <param name="name">The name of the index, without a slash.</param>
-    /// <param name="select">The indexed value. It must depend on the record alone. Null leaves the record out.</param>
-    /// <param name="unique">
-    /// Whether to refuse a write that gives two records the same value (<see cref="UniqueViolationException"/>). As in
-    /// SQL, a tuple with a null in it collides with nothing.
-    /// </param>
-    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of
-    /// it.</param>
-    /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
-    /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
-    /// <example>
-    /// <code>
-    /// LoomMap&lt;long, string&gt; emails = store.Map&lt;long, string&gt;("emails");
-    /// LoomIndex&lt;string, long, string&gt; byEmail = emails.AddIndex("email", email => email.ToLowerInvariant(), unique: true);
-    /// LoomRecord&lt;long, string&gt;? ann = await byEmail.EqualTo("ann@example.com").FirstOrDefaultAsync();
-    /// </code>
-    /// </example>
-    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
-        string name,
-        Func<TValue, TBy?> select,
-        bool unique = false,
-        [CallerArgumentExpression(nameof(select))] string? source = null
-    )
-    {
-        ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, (format, _, value) => OneValue(format, select(value)), unique, source);
-    }
-
-    /// <summary>
-    /// Declares an index whose selector also gets the record's key, for example to find records by its second part.
-    /// </summary>
-    /// <inheritdoc cref="AddIndex{TBy}(string, Func{TValue, TBy}, bool, string)" path="/param|/exception"/>
-    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
-        string name,
-        Func<TKey, TValue, TBy?> select,
-        bool unique = false,
-        [CallerArgumentExpression(nameof(select))] string? source = null
-    )
-    {
-        ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(
-            name,
-            (format, id, value) => OneValue(format, select(Layout.ReadKey(id), value)),
-            unique,
-            source
-        );
-    }
-
-    /// <summary>
-    /// Declares an index with several values for a record, such as its tags. A query gives a record once for each of
-    /// its values in the range. The values of one record may have 60,000 bytes in all its indexes together.
-    /// </summary>
-    /// <param name="name">The name of the index, without a slash.</param>
-    /// <param name="select">The values. They must depend on the record alone. Nulls and repetitions are left
-    /// out.</param>
-    /// <param name="unique">Whether to refuse a write that gives two records a common value
-    /// (<see cref="UniqueViolationException"/>).</param>
-    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of
-    /// it.</param>
-    /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
-    /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
-    public LoomIndex<TBy, TKey, TValue> AddListIndex<TBy>(
-        string name,
-        Func<TValue, IEnumerable<TBy?>?> select,
-        bool unique = false,
-        [CallerArgumentExpression(nameof(select))] string? source = null
-    )
-    {
-        ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, (format, _, value) => DistinctValues(format, select(value) ?? []), unique, source);
-    }
-
     /// <summary>
     /// Deletes an index with all its entries now. From then on, writers need not have it. A running host that still
     /// declares it builds it again, so in a deployment use <see cref="RemoveIndex"/>.
@@ -107,7 +27,7 @@ public partial class LoomMap<TKey, TValue>
     /// <param name="version">2 or more.</param>
     /// <param name="upgrade">
     /// Gets the version and the serializer's bytes of an older record, and returns its value. It runs at each read, and
-    /// the record stays as it is. It must depend on its arguments alone, and keep the values of existing indexes. The
+    /// the record stays as it is. It must depend on its arguments alone, and keep all indexed values. The
     /// bytes are valid only during the call. Its exception becomes UnreadableRecord.
     /// </param>
     /// <exception cref="InvalidOperationException">This object has written already, or has a version.</exception>
@@ -149,26 +69,4 @@ public partial class LoomMap<TKey, TValue>
     /// </remarks>
     /// <param name="name">The name that the index had.</param>
     protected void RemoveIndex(string name) => Layout.Indexes.Remove(name);
-
-    private static ReadOnlyMemory<byte>[] OneValue<TBy>(KeyFormat format, TBy? by) =>
-        by is null ? [] : [KeyText.Bytes(format.Write(by))];
-
-    private static ReadOnlyMemory<byte>[] DistinctValues<TBy>(KeyFormat format, IEnumerable<TBy?> values) =>
-        [.. values.Where(by => by is not null).Select(by => format.Write(by)).Distinct().Select(KeyText.Bytes)];
-
-    private LoomIndex<TBy, TKey, TValue> Add<TBy>(
-        string name,
-        Func<KeyFormat, string, TValue, ReadOnlyMemory<byte>[]> select,
-        bool unique,
-        string? source
-    )
-    {
-        MapIndexes.CheckName(name);
-        KeyFormat format = new(typeof(TBy), isIndexed: true);
-        IndexLayout index = Layout.AddIndex(
-            new IndexDefinition(name, format.Forms, unique, IndexLayout.Normalize(source)),
-            (id, value) => select(format, id, value)
-        );
-        return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format);
-    }
 }

@@ -6,7 +6,7 @@ namespace Loom.Store.Records;
 /// Holds the indexes of one map object, without the types of its keys and values. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// <para>The store maintains the index entries, but it cannot run a selector. So each put carries the record's values
+/// <para>The store maintains the index entries, but it does not run a selector. So each put carries the record's values
 /// for all indexes that its map object has (<see cref="Carry"/>), and the store compares those indexes with the stored
 /// definitions (rule X6).</para>
 /// <para>Indexes are added while the map is set up. They are fixed from its first write on, so that all writes of one
@@ -36,13 +36,10 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     public required int IdParts { get; init; }
 
     /// <summary>
-    /// The check of the selectors, if a host has declared this map (<c>AddMap</c>), and otherwise null. A declared map
-    /// stands for a version of the application. Its writes may lack the indexes of other versions, and its calls wait
-    /// for an index that is being built.
+    /// Whether a host has declared this map (<c>AddMap</c>). A declared map stands for a version of the application.
+    /// Its writes may lack the indexes of other versions, and its calls wait for an index that is being built.
     /// </summary>
-    public SelectorCheck? Declaration { get; private set; }
-
-    public bool IsDeclared => Declaration is not null;
+    public bool IsDeclared { get; private set; }
 
     public bool IsFixed => isFixed;
 
@@ -71,10 +68,10 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     }
 
     /// <summary>Marks the map as declared by a host, and fixes its indexes.</summary>
-    public void Declare(ILoomStore store)
+    public void Declare()
     {
         _ = All;
-        Declaration = new SelectorCheck(store, this);
+        IsDeclared = true;
     }
 
     public void Add(IndexLayout index)
@@ -102,9 +99,6 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
             removed.Add(index);
         }
     }
-
-    /// <inheritdoc cref="SelectorCheck.RequireAsync"/>
-    public ValueTask RequireFitAsync(CancellationToken ct) => Declaration?.RequireAsync(ct) ?? ValueTask.CompletedTask;
 
     public object KeyOf(string id) => readKey(id);
 

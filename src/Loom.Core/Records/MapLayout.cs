@@ -13,19 +13,12 @@ namespace Loom.Store.Records;
 /// call. <see cref="WriteOf"/> builds the operation from that, when the old record is known if it is needed. No write
 /// replaces a record whose version is higher than that of the map.</para>
 /// </remarks>
-internal sealed class MapLayout<TKey, TValue>
+internal sealed partial class MapLayout<TKey, TValue>
 {
-    /// <summary>
-    /// How many puts check that the selectors return the same values for a deserialized copy. A selector that uses
-    /// something that is not stored shows that at once, so later puts need not pay for a copy.
-    /// </summary>
-    private const int PutsToCompare = 16;
-
     private readonly Lock gate = new();
     private readonly byte[] recordPrefixBytes;
     private readonly Func<string, TKey> readKey;
     private RecordFormat<TValue> format;
-    private int comparedPuts;
 
     public MapLayout(
         string name,
@@ -58,9 +51,6 @@ internal sealed class MapLayout<TKey, TValue>
         this.readKey = readKey;
     }
 
-    /// <summary>Gets the id and the value of a record, and returns its values in one index.</summary>
-    private delegate IndexValues Selector(string id, TValue value);
-
     public string Name { get; }
 
     public string RecordPrefix { get; }
@@ -82,27 +72,6 @@ internal sealed class MapLayout<TKey, TValue>
     /// that the next writes read the old record first. This only saves failed attempts.
     /// </summary>
     public bool HasVersions { get; set; }
-
-    /// <summary>Adds an index to the map, and returns it.</summary>
-    /// <param name="definition">What the store will keep about the index.</param>
-    /// <param name="select">Gets the id and the value of a record, and returns the indexed values, each once.</param>
-    public IndexLayout AddIndex(IndexDefinition definition, Func<string, TValue, ReadOnlyMemory<byte>[]> select)
-    {
-        string indexId = definition.Id;
-        Selector selector = (id, value) => new(indexId, select(id, value));
-        IndexLayout index = new(definition, selector, OfStored);
-        Indexes.Add(index);
-        return index;
-
-        IndexValues OfStored(KeyValue record)
-        {
-            string id = IdOf(record);
-            _ = ReadKey(id);
-            IndexValues values = Select(definition.Name, selector, id, ReadValue(id, record));
-            RequireSmall(id, [values]);
-            return values;
-        }
-    }
 
     public void SetVersion(int version, Func<int, ReadOnlyMemory<byte>, TValue> upgrade)
     {
@@ -141,32 +110,8 @@ internal sealed class MapLayout<TKey, TValue>
     public NewRecord Prepare(string id, TValue value, long basis = 0)
     {
         byte[] bytes = format.Serializer.WriteRecord(value);
-        IReadOnlyList<IndexLayout> indexes = Indexes.All;
-        if (indexes.Count == 0)
-        {
-            return new(bytes, [], basis);
-        }
-
-        IndexValues[] indexed = new IndexValues[indexes.Count];
-        for (int i = 0; i < indexed.Length; i++)
-        {
-            indexed[i] = ((Selector)indexes[i].Selector)(id, value);
-        }
-
-        RequireSmall(id, indexed);
-        if (comparedPuts < PutsToCompare)
-        {
-            RequireSameWhenRead(id, bytes, indexed);
-            comparedPuts++;
-        }
-
-        return new(bytes, indexed, basis);
+        return new(bytes, IndexedValuesOf(id, bytes), basis);
     }
-
-    /// <summary>Returns the values in one index of a record that was read from the store.</summary>
-    /// <exception cref="LoomException">UnreadableRecord: the selector has thrown.</exception>
-    public IndexValues ValuesIn(IndexLayout index, string id, TValue value) =>
-        Select(index.Name, (Selector)index.Selector, id, value);
 
     /// <summary>Builds the operation that puts or deletes a record.</summary>
     /// <param name="id">The id of the record.</param>
@@ -182,14 +127,19 @@ internal sealed class MapLayout<TKey, TValue>
             throw TypedErrors.NewerRecord(RecordPrefix + id, stored, Version);
         }
 
-        return next is null
-            ? new DeleteOperation(KeyRange.Single(KeyOf(id)))
-            : new PutOperation(KeyOf(id), format.Write(RecordPrefix + id, next, old))
-            {
-                Lease = lease ?? LeaseId.None,
-                KeepLease = lease is null && Updates.KeepsLease(next.Basis, old),
-                IndexedValues = Indexes.Carry(next.Indexed),
-            };
+        if (next is null)
+        {
+            return new DeleteOperation(KeyRange.Single(KeyOf(id)));
+        }
+
+        byte[] value = format.Write(RecordPrefix + id, next, old);
+        RequireSameInOlderVersion(id, value, next.Indexed);
+        return new PutOperation(KeyOf(id), value)
+        {
+            Lease = lease ?? LeaseId.None,
+            KeepLease = lease is null && Updates.KeepsLease(next.Basis, old),
+            IndexedValues = Indexes.Carry(next.Indexed),
+        };
     }
 
     public string IdOf(TKey key) => Keys.Write(key);
@@ -221,45 +171,4 @@ internal sealed class MapLayout<TKey, TValue>
     }
 
     public TValue ReadValue(string id, KeyValue record) => format.Read(new(RecordPrefix, id), record.Value);
-
-    private IndexValues Select(string index, Selector select, string id, TValue value)
-    {
-        try
-        {
-            return select(id, value);
-        }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
-        {
-            throw IndexErrors.SelectorThrew(index, RecordPrefix + id, exception);
-        }
-    }
-
-    /// <summary>
-    /// Throws if the selectors return other values for a deserialized copy of a record than for the original. A put
-    /// runs them on the caller's object and a rebuild on a copy, and the two differ if a selector uses the clock, or a
-    /// member that is not stored. A query that meets such an entry fails too, but much later.
-    /// </summary>
-    private void RequireSameWhenRead(string id, byte[] bytes, IndexValues[] indexed)
-    {
-        TValue copy = format.Serializer.Read(RecordPrefix + id, bytes);
-        for (int i = 0; i < indexed.Length; i++)
-        {
-            IndexLayout index = Indexes.All[i];
-            if (!IndexBatch.AreSame(indexed[i], ValuesIn(index, id, copy)))
-            {
-                throw Values.ValueErrors.Refuse(
-                    $"The index '{index.Name}' of the map '{Name}' gives another value for a record once that is read back",
-                    "Let its selector use only members that are stored: none with [JsonIgnore] or [NotMapped], and no clock."
-                );
-            }
-        }
-    }
-
-    private void RequireSmall(string id, ReadOnlySpan<IndexValues> values)
-    {
-        if (IndexList.BytesOf(values) is > IndexList.MaxBytes and var bytes)
-        {
-            throw IndexErrors.TooLarge(RecordPrefix + id, bytes);
-        }
-    }
 }

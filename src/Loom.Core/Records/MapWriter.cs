@@ -124,7 +124,6 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     {
         if (IsBlind)
         {
-            await map.Indexes.RequireFitAsync(ct).ConfigureAwait(false);
             Transaction put = new([Missing(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
             try
             {

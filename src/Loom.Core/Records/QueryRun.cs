@@ -14,8 +14,6 @@ namespace Loom.Store.Records;
 /// <item>All steps read the revision of the first one.</item>
 /// <item>In a transaction, the query sees the writes that were made before it started, and no later ones. So a loop
 /// that changes records never meets its own results.</item>
-/// <item>Each index entry is checked against its record. If the selector does not return the entry's value, the query
-/// fails, because other entries may then be missing (rule X7).</item>
 /// </list>
 /// </remarks>
 internal sealed class QueryRun<TKey, TValue> : IDisposable
@@ -164,8 +162,10 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
             }
 
             KeyValue pair = pairs[next++];
-            KeyValue stored = selection.Index is null ? pair : fetched.Dequeue() ?? throw ReportWrongEntry();
-            if (Read(pair, stored) is { } record)
+            KeyValue stored = selection.Index is null
+                ? pair
+                : fetched.Dequeue() ?? throw IndexErrors.EntryWithoutRecord(Map.Indexes, selection.Index);
+            if (Read(stored) is { } record)
             {
                 LastKey = pair.Key;
                 BytesReturned += stored.Value.Length;
@@ -232,45 +232,19 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         fetched = new(await reader.GetFirstAsync(keys, Revision, ct).ConfigureAwait(false));
     }
 
-    /// <summary>
-    /// Deserializes a record, and checks it against its index entry. It returns null if the filter leaves the record
-    /// out.
-    /// </summary>
-    /// <exception cref="LoomException">IndexNotBuilt, if the selector does not return the entry's value. Other entries
-    /// may then be missing.</exception>
-    private LoomRecord<TKey, TValue>? Read(KeyValue pair, KeyValue record)
+    /// <summary>Deserializes a record. It returns null if the filter leaves the record out.</summary>
+    /// <exception cref="LoomException">IndexNotBuilt, if the map's upgrade function changes the indexed value. The query
+    /// may then miss other records (rule X7).</exception>
+    private LoomRecord<TKey, TValue>? Read(KeyValue record)
     {
         recordsRead++;
         string id = Map.IdOf(record);
         TValue value = Map.ReadValue(id, record);
-        if (selection.Index is { } index && !MatchesEntry(index, id, value, pair.Key.Span))
+        if (selection.Index is { } index && Map.IsOlder(record.Value))
         {
-            throw ReportWrongEntry();
+            _ = index.ValuesOf(record);
         }
 
         return selection.Filter?.Invoke(value) == false ? null : new(Map.ReadKey(id), value, record.ModRevision);
-    }
-
-    private bool MatchesEntry(IndexLayout index, string id, TValue value, ReadOnlySpan<byte> entry)
-    {
-        ReadOnlySpan<byte> indexed = Map.Indexes.Keys.ValueInEntry(entry, index.Id, Map.Indexes.IdParts);
-        foreach (ReadOnlyMemory<byte> own in Map.ValuesIn(index, id, value).Values.Each())
-        {
-            if (own.Span.SequenceEqual(indexed))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    /// <summary>
-    /// Asks for a check of the whole index, and returns the error for an entry that does not match its record.
-    /// </summary>
-    private LoomException ReportWrongEntry()
-    {
-        Map.Indexes.Declaration?.Suspect(selection.Index!);
-        return IndexErrors.OtherSelector(Map.Indexes, selection.Index!);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class IndexContractTests : ContractFixture
     {
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "m");
         LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value, unique: true);
-        map.AddIndex("half", value => value / 2);
+        map.AddIndex("half", value => value < 500);
         int[] keys = [.. Enumerable.Range(0, 1000)];
         await Store.CommitAsync(t => Array.ForEach(keys, key => t.Put(map, key, key)));
         await Store.CommitAsync(async t =>

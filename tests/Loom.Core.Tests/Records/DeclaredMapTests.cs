@@ -44,7 +44,6 @@ internal sealed class DeclaredMapTests
         Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(1200));
     }
 
-    [TestCase(null, TestName = "A_pending_record_for_which_the_selector_throws_is_named")]
     [TestCase(70_000, TestName = "A_pending_record_with_too_large_a_value_is_named")]
     public async Task A_pending_record_that_cannot_be_indexed_is_named(int? emailLength)
     {
@@ -109,7 +108,7 @@ internal sealed class DeclaredMapTests
 
         await using Application next = await StartAsync(test.StartProcess(), users =>
         {
-            users.ByEmail = users.AddIndex("email", user => user.Email?.ToLowerInvariant(), unique: true);
+            users.ByEmail = users.AddIndex("email", user => user.Email!.ToLowerInvariant(), unique: true);
             users.AddIndex("age", user => user.Age);
         });
         Assert.That(() => next.Users.PutAsync(2, new User("ANN", 1)), Refused(LoomErrorCode.UniqueViolation));
@@ -120,34 +119,6 @@ internal sealed class DeclaredMapTests
 
         await old.DisposeAsync();
         await UntilIndexesAsync(test.Store, "age built", "email built enforced");
-    }
-
-    /// <summary>The first records show the change before any query. A later one is found by the full comparison.</summary>
-    [Test]
-    public async Task A_change_inside_a_method_that_the_selector_calls_is_noticed([Values(0, 299)] int changed)
-    {
-        await using SuiteStore test = new();
-        await using (Application old = await StartAsync(test.StartProcess(), users => Through(users, email => email)))
-        {
-            await test.Store.CommitAsync(t =>
-                Enumerable
-                    .Range(0, 300)
-                    .ToList()
-                    .ForEach(key => t.Put(old.Users, key, new User(key == changed ? "Ann" : $"u{key}", 1)))
-            );
-        }
-
-        await using Application next = await StartAsync(test.StartProcess(), users =>
-            Through(users, email => email.ToLowerInvariant())
-        );
-        await Wait.UntilAsync(
-            () => changed == 0 || test.Store.Entries("users").Contains("email=ann"),
-            "the entry is right"
-        );
-        Assert.That(await next.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo(new[] { changed }));
-
-        static void Through(Users users, Func<string, string> normalize) =>
-            users.ByEmail = users.AddIndex("email", user => normalize(user.Email!), unique: true);
     }
 
     [Test]
@@ -170,7 +141,7 @@ internal sealed class DeclaredMapTests
     public async Task A_build_that_cannot_end_tells_each_query_why()
     {
         await using SuiteStore test = new();
-        await test.Store.Map<int, User>("users").PutAsync(7, new User(null, 1));
+        await test.Store.PutAsync(RecordKey("users", 7), "no user");
         await using Application app = await StartAsync(test.StartProcess(), users =>
             users.ByAge = users.AddIndex("length", user => user.Email!.Length)
         );
@@ -179,7 +150,7 @@ internal sealed class DeclaredMapTests
             () => app.Users.ByAge.All().KeysAsync(),
             Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains(RecordKey("users", 7))
         );
-        await app.Users.UpdateAsync(7, old => old! with { Email = "ann" });
+        await app.Users.PutAsync(7, new User("ann", 1));
     }
 
     [Test]

@@ -89,7 +89,7 @@ internal sealed class EverydayCallTests
         LoomMap<(string Tenant, int Id), User> map = new(store, "m");
         LoomIndex<(string, string?), (string, int), User> byCode = map.AddIndex(
             "code",
-            (key, user) => (key.Tenant, user.Email),
+            (key, user) => ValueTuple.Create(key.Tenant, user.Email),
             unique: true
         );
         await map.PutAsync(("acme", 1), new User(null, 1));
@@ -157,14 +157,12 @@ internal sealed class EverydayCallTests
         );
         Assert.That(store.Entries("people"), Has.Length.EqualTo(2000));
 
-        LoomMap<int, int> articles = new(store, "articles");
-        LoomIndex<string, int, int> byTag = articles.AddListIndex("tag", count =>
-            Enumerable.Range(0, count).Select(n => $"tag{n}")
-        );
-        await articles.PutAsync(1, 1000);
+        LoomMap<int, int[]> articles = new(store, "articles");
+        LoomIndex<int, int, int[]> byTag = articles.AddListIndex("tag", tags => tags);
+        await articles.PutAsync(1, [.. Enumerable.Range(0, 1000)]);
         Assert.That(await byTag.CountAsync(), Is.EqualTo(1000));
         Assert.That(
-            () => articles.PutAsync(1, 10_000),
+            () => articles.PutAsync(1, [.. Enumerable.Range(0, 10_000)]),
             Refused(LoomErrorCode.RequestTooLarge).And.Message.Contains("60,000")
         );
     }

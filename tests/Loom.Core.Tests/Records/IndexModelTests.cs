@@ -1,4 +1,6 @@
+using System.Linq.Expressions;
 using System.Text;
+using System.Text.Json.Serialization;
 using Loom.Store.Records;
 using Loom.Testing;
 using Loom.TestSupport;
@@ -23,51 +25,82 @@ internal sealed class IndexModelTests
     public Task Indexes_and_subscribers_follow_every_writer(int seed) =>
         (seed % 3) switch
         {
-            0 => Model<User>.RunAsync(seed, (email, age) => new(email, age), user => (user.Email, user.Age)),
-            1 => Model<Entity>.RunAsync(seed, (email, age) => new(email, age), one => (one.Email, one.Years.Count)),
-            _ => Model<string>.RunAsync(
-                seed,
-                (email, age) => $"{age}{email}",
-                text => (text is [_] ? null : text[1..], text[0] - '0')
-            ),
+            0 => Model<Row>.RunAsync(seed, (email, age) => new(email, YearsOf(age))),
+            1 => Model<Entity>.RunAsync(seed, (email, age) => new(email, age)),
+            _ => Model<Renamed>.RunAsync(seed, (email, age) => new() { Email = email, Years = YearsOf(age) }),
         };
 
-    /// <summary>As it is written for EF Core.</summary>
-    internal sealed class Entity
+    private static string[] YearsOf(int age) => [.. Enumerable.Range(0, age).Select(year => $"{year}")];
+
+    internal interface IPerson
     {
-        private readonly List<int> years = [];
+        string? Email { get; }
+
+        IReadOnlyList<string> Years { get; }
+    }
+
+    /// <summary>Compares persons by their values, as the subscriber's mirror needs.</summary>
+    internal abstract class Comparable
+    {
+        public override bool Equals(object? obj) =>
+            this is IPerson one
+            && obj is IPerson other
+            && one.Email == other.Email
+            && one.Years.SequenceEqual(other.Years);
+
+        public override int GetHashCode() => 0;
+    }
+
+    internal sealed class Row(string? email, IReadOnlyList<string> years) : Comparable, IPerson
+    {
+        public string? Email { get; } = email;
+
+        public IReadOnlyList<string> Years { get; } = years;
+    }
+
+    /// <summary>As it is written for EF Core.</summary>
+    internal sealed class Entity : Comparable, IPerson
+    {
+        private readonly List<string> years = [];
 
         public Entity(string? email, int age)
         {
             Email = email;
-            years.AddRange(Enumerable.Range(0, age));
+            years.AddRange(YearsOf(age));
         }
 
         private Entity() { }
 
         public string? Email { get; private set; }
 
-        public IReadOnlyCollection<int> Years => years;
+        public IReadOnlyList<string> Years => years;
+    }
 
-        public override bool Equals(object? obj) =>
-            obj is Entity other && Email == other.Email && years.SequenceEqual(other.years);
+    internal sealed class Renamed : Comparable, IPerson
+    {
+        [JsonPropertyName("e-mail"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? Email { get; set; }
 
-        public override int GetHashCode() => years.Count;
+        public IReadOnlyList<string> Years { get; set; } = [];
     }
 
     /// <summary>One version of the application's map. All have the unique index, and each draws some of the others.</summary>
     internal sealed class Drawn<T> : LoomMap<int, T>
+        where T : IPerson
     {
-        public Drawn(ILoomStore store, Func<T, (string? Email, int Age)> parts, Random random)
+        public Drawn(ILoomStore store, Random random)
             : base(store, "m")
         {
-            Add("email", "email", value => [parts(value).Email], unique: true);
-            int factor = 1 + random.Next(2);
+            Add("email", one => one.Email, unique: true);
+            Expression<Func<T, string?>> age =
+                random.Next(2) == 0
+                    ? one => one.Years.Count > 1 ? "2" : "1"
+                    : one => one.Years.Count > 2 ? one.Years[2] : "0";
             Action[] optional =
             [
-                () => Add("age", $"{factor} * age", value => [$"{factor * parts(value).Age}"]),
-                () => Add("years", "years", value => Enumerable.Range(0, parts(value).Age).Select(year => $"{year}")),
-                () => Add("even", "even", value => [parts(value).Age % 2 == 0 ? "yes" : null]),
+                () => Add("age", age),
+                () => Indexes.Add(("years", AddListIndex("years", one => one.Years), one => one.Years)),
+                () => Add("even", one => one.Years.Count == 0 || one.Years.Count == 2 ? "yes" : null),
             ];
             Array.ForEach([.. optional.Where(_ => random.Next(2) == 0)], add => add());
         }
@@ -78,21 +111,25 @@ internal sealed class IndexModelTests
             Func<T, IEnumerable<string?>> Select
         )> Indexes { get; } = [];
 
-        private void Add(string name, string source, Func<T, IEnumerable<string?>> select, bool unique = false) =>
-            Indexes.Add((name, AddListIndex(name, select, unique, source), select));
+        private void Add(string name, Expression<Func<T, string?>> select, bool unique = false)
+        {
+            Func<T, string?> compiled = select.Compile();
+            Indexes.Add((name, AddIndex(name, select, unique), one => [compiled(one)]));
+        }
     }
 
-    private sealed class Model<T>(LoomTestCluster cluster, Func<string?, int, T> make, Func<T, (string?, int)> parts)
+    private sealed class Model<T>(LoomTestCluster cluster, Func<string?, int, T> make)
+        where T : IPerson
     {
         private const int Keys = 12;
         private const int Steps = 120;
 
         private int compared;
 
-        public static async Task RunAsync(int seed, Func<string?, int, T> make, Func<T, (string?, int)> parts)
+        public static async Task RunAsync(int seed, Func<string?, int, T> make)
         {
             await using LoomTestCluster cluster = new();
-            await new Model<T>(cluster, make, parts).RunAsync(new Random(seed));
+            await new Model<T>(cluster, make).RunAsync(new Random(seed));
         }
 
         private static Drawn<T> MapOf(IHost host) => host.Services.GetRequiredService<Drawn<T>>();
@@ -173,7 +210,7 @@ internal sealed class IndexModelTests
         private async Task<IHost> StartAsync(string datacenter, Random random)
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.Services.AddSingleton(parts).AddSingleton(new Random(random.Next()));
+            builder.Services.AddSingleton(new Random(random.Next()));
             builder.Services.AddLoom().AddMap<Drawn<T>>().Services.UseLoomTestStore(cluster.StartProcess(datacenter));
             IHost host = builder.Build();
             await host.StartAsync();
@@ -209,7 +246,7 @@ internal sealed class IndexModelTests
                 0 => map.DeleteAsync(key),
                 1 => map.InsertAsync(key, value),
                 2 => map.PutAsync(key, value, TimeSpan.FromSeconds(3)),
-                3 => map.UpdateAsync(key, old => old is null ? value : make(parts(old).Item1, parts(value).Item2)),
+                3 => map.UpdateAsync(key, old => old is null ? value : make(old.Email, value.Years.Count)),
                 4 => index.EqualTo("2").DeleteAsync(),
                 5 => index.RebuildAsync(),
                 6 => store.CommitAsync(async t =>
@@ -279,7 +316,7 @@ internal sealed class IndexModelTests
         {
             LoomQuery<int, T> At(LoomQuery<int, T> query) => at is { } revision ? query.AtRevision(revision) : query;
             IReadOnlyList<LoomRecord<int, T>> all = (await At(map.All()).ToPageAsync(100)).Items;
-            string[] emails = [.. all.Select(record => parts(record.Value).Item1).OfType<string>()];
+            string[] emails = [.. all.Select(record => record.Value.Email).OfType<string>()];
             RequireSame(emails.Distinct().Count(), emails.Length, "unique emails");
             foreach (
                 (string name, LoomIndex<string, int, T> index, Func<T, IEnumerable<string?>> select) in map.Indexes

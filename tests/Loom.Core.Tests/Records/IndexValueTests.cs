@@ -29,13 +29,17 @@ internal sealed class IndexValueTests
     public async Task Equal_values_have_one_stored_entry()
     {
         ILoomStore store = SuiteStore.Open();
-        LoomMap<string, int> map = new(store, "m");
+        LoomMap<string, Lists> map = new(store, "m");
         DateTime unspecified = DateTime.SpecifyKind(Noon, DateTimeKind.Unspecified);
-        map.AddListIndex<decimal>("d", _ => [1.5m, 1.50m, -1.5m, 0m, decimal.Negate(0.0m)]);
-        LoomIndex<(DateTime, string?), string, int> byTime = map.AddListIndex<(DateTime, string?)>("t", _ =>
-            [(Noon, null), (Noon.ToLocalTime(), null), (unspecified, null)]
+        map.AddListIndex("d", lists => lists.Sizes);
+        LoomIndex<(DateTime, string?), string, Lists> byTime = map.AddListIndex("t", lists => lists.Times);
+        await map.PutAsync(
+            "k",
+            new(
+                [1.5m, 1.50m, -1.5m, 0m, decimal.Negate(0.0m)],
+                [(Noon, null), (Noon.ToLocalTime(), null), (unspecified, null)]
+            )
         );
-        await map.PutAsync("k", 1);
 
         string[] expected =
         [
@@ -72,13 +76,13 @@ internal sealed class IndexValueTests
     private static async Task RequireOrderAsync<TBy>(TBy[] ordered)
     {
         ILoomStore store = SuiteStore.Open();
-        LoomMap<int, int> map = new(store, "m");
-        LoomIndex<TBy, int, int> index = map.AddIndex("by", i => ordered[i]);
+        LoomMap<int, TBy> map = new(store, "m");
+        LoomIndex<TBy, int, TBy> index = map.AddIndex("by", value => value);
 
         // The keys have the opposite order, so equal entries would show.
         for (int i = 0; i < ordered.Length; i++)
         {
-            await map.PutAsync(-i, i);
+            await map.PutAsync(-i, ordered[i]);
         }
 
         Assert.That(await index.All().KeysAsync(), Is.EqualTo(Enumerable.Range(0, ordered.Length).Select(i => -i)));
@@ -87,4 +91,6 @@ internal sealed class IndexValueTests
             Assert.That(await index.EqualTo(ordered[i]).KeysAsync(), Is.EqualTo(new[] { -i }));
         }
     }
+
+    private sealed record Lists(decimal[] Sizes, (DateTime, string?)[] Times);
 }

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -180,7 +182,7 @@ internal sealed class KeyTypeTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<TKey, int> map = new(store, "m");
-        LoomIndex<TKey, TKey, int> index = map.AddIndex("same", i => ordered[i], unique: true);
+        LoomIndex<TKey, TKey, int> index = map.AddIndex("same", (key, _) => key, unique: true);
         for (int i = ordered.Length - 1; i >= 0; i--)
         {
             await map.PutAsync(ordered[i], i);
@@ -194,12 +196,18 @@ internal sealed class KeyTypeTests
     private static async Task RequireComparerAsync<TBy>(TBy[] values)
     {
         ILoomStore store = SuiteStore.Open();
-        LoomMap<int, int> map = new(store, "m");
-        LoomIndex<TBy, int, int> index = map.AddIndex("by", i => values[i]);
+        LoomMap<int, TBy> map = new(
+            store,
+            "m",
+            LoomSerializer.Json<TBy>(
+                new JsonSerializerOptions { NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals }
+            )
+        );
+        LoomIndex<TBy, int, TBy> index = map.AddIndex("by", value => value);
         int[] keys = [.. Enumerable.Range(0, values.Length)];
         foreach (int key in keys)
         {
-            await map.PutAsync(key, key);
+            await map.PutAsync(key, values[key]);
         }
 
         Assert.That(await index.All().KeysAsync(), Is.EqualTo(keys.OrderBy(key => values[key])));

@@ -160,11 +160,11 @@ internal sealed class LoomIndexTests
         const int Records = 20;
         const int RecordBytes = 512 << 10;
         ILoomStore store = SuiteStore.Open();
-        LoomMap<int, byte[]> map = new(store, "m");
-        LoomIndex<int, int, byte[]> byLength = map.AddIndex("length", value => value.Length);
+        LoomMap<int, string> map = new(store, "m");
+        LoomIndex<int, int, string> byLength = map.AddIndex("length", value => value.Length);
         for (int key = 0; key < Records; key++)
         {
-            await map.PutAsync(key, new byte[RecordBytes]);
+            await map.PutAsync(key, new string('x', RecordBytes - 2));
         }
 
         Assert.That(await byLength.All().KeysAsync(), Is.EqualTo(Enumerable.Range(0, Records)));
@@ -173,7 +173,7 @@ internal sealed class LoomIndexTests
         await Assert.ThatAsync(
             async () =>
             {
-                await foreach (LoomRecord<int, byte[]> _ in byLength.All())
+                await foreach (LoomRecord<int, string> _ in byLength.All())
                 {
                     held++;
                     await store.Local().Maintenance.CompactAsync(await store.PutAsync("other", held));
@@ -257,7 +257,7 @@ internal sealed class LoomIndexTests
         Assert.That(await users.ByAge.All().CountAsync(), Is.EqualTo(1));
     }
 
-    /// <summary>The old server lacks a member of an enum. As a name it cannot read it, and as a number its selector throws.</summary>
+    /// <summary>The old server lacks a member of an enum. As a name it cannot read it.</summary>
     [Test]
     [Needs(Need.OwnStore)]
     public async Task A_server_that_cannot_tell_the_entries_of_a_record_leaves_none_behind(
@@ -268,11 +268,10 @@ internal sealed class LoomIndexTests
         await using LoomStore store = ImmediateNode.OpenStore(out _, new() { JsonOptions = byName ? null : new() });
         LoomMap<int, LaterStage> newer = new(store, "m");
         LoomMap<int, Stage> older = new(store, "m");
-        string[] names = ["new", "checked", "paid"];
         foreach (bool unique in new[] { true, false })
         {
-            newer.AddIndex($"{unique}", stage => names[(int)stage], unique, "the name");
-            older.AddIndex($"{unique}", stage => names[..2][(int)stage], unique, "the name");
+            newer.AddIndex($"{unique}", (key, _) => key, unique);
+            older.AddIndex($"{unique}", (key, _) => key, unique);
         }
 
         await newer.PutAsync(1, byName ? LaterStage.Checked : LaterStage.Paid);
@@ -288,7 +287,7 @@ internal sealed class LoomIndexTests
                 }),
             }
         );
-        Assert.That(store.Entries("m"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.EndWith("=new"));
+        Assert.That(store.Entries("m"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.EndWith("1"));
     }
 
     private static async Task WriteAtRandomAsync(ILoomStore store, int seed)

@@ -80,9 +80,9 @@ internal sealed class LoomMapTests
             Is.EqualTo(
                 new[]
                 {
-                    $"a/b/i/.entries/{id}\0\uFFFD\0\vn:nf67194c3{Listed}\0\vu:uf67194c3{Listed}",
-                    $"a/b/i/n:nf67194c3/00000000000000000007\0{id}",
-                    $"a/b/i/u:uf67194c3/00000000000000000007\0{id}",
+                    $"a/b/i/.entries/{id}\0\uFFFD\0\vn:n9ebda63a{Listed}\0\vu:udc285b17{Listed}",
+                    $"a/b/i/n:n9ebda63a/00000000000000000007\0{id}",
+                    $"a/b/i/u:udc285b17/00000000000000000007\0{id}",
                     $"a/b/r/{id}",
                 }
             )
@@ -269,7 +269,7 @@ internal sealed class LoomMapTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<TKey, int> map = new(store, "m");
-        LoomIndex<TKey, TKey, int> index = map.AddIndex("same", i => ordered[i]);
+        LoomIndex<TKey, TKey, int> index = map.AddIndex("same", (key, _) => key);
         for (int i = ordered.Length - 1; i >= 0; i--)
         {
             await map.PutAsync(ordered[i], i);

@@ -216,44 +216,18 @@ internal sealed class MapDefinitionTests
         LoomMap<int, User> map = Plain(store);
         LoomIndex<string, int, User> byEmail = map.AddIndex(
             "email",
-            user => user.Email?.ToLowerInvariant(),
+            user => user.Email!.ToLowerInvariant(),
             unique: true
         );
         Assert.That(() => byEmail.EqualTo("ann").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
         Assert.That(
             () => map.PutAsync(3, Ann),
-            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("_.Email?.ToLowerInvariant()")
+            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("Lower(_.Email)")
         );
 
         Assert.That(await byEmail.RebuildAsync(), Is.EqualTo(2));
         Assert.That(store.Entries("m"), Is.EqualTo(new[] { "email=ann", "email=bob" }));
         Assert.That(() => map.PutAsync(3, Ann), Refused(LoomErrorCode.UniqueViolation));
-    }
-
-    [TestCase("u => u.Name + \" \" + u.u", "_.Name+\" \"+_.u")]
-    [TestCase("u => u.A != null ? !u.B : u.C!.D", "_.A!=null?!_.B:_.C.D")]
-    [TestCase("Keys.Of", "Keys.Of")]
-    [Needs(Need.OwnStore)]
-    public void The_text_of_a_selector_loses_only_what_cannot_change_its_result(string source, string kept) =>
-        Assert.That(IndexLayout.Normalize(source), Is.EqualTo(kept));
-
-    [Test]
-    public async Task A_query_does_not_pass_over_an_entry_that_its_selector_no_longer_gives()
-    {
-        ILoomStore store = SuiteStore.Open();
-        int factor = 1;
-        LoomMap<int, User> map = Plain(store);
-        LoomIndex<int, int, User> byAge = map.AddIndex("age", user => factor * user.Age);
-        await map.PutAsync(1, Ann);
-        factor = 12;
-
-        Assert.That(
-            () => byAge.All().KeysAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("RebuildAsync")
-        );
-        Assert.That(await byAge.RebuildAsync(), Is.EqualTo(1));
-        Assert.That(await byAge.EqualTo(360).KeysAsync(), Is.EqualTo(new[] { 1 }));
-        Assert.That(await byAge.RebuildAsync(), Is.Zero);
     }
 
     [Test]

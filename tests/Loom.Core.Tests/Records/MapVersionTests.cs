@@ -18,20 +18,20 @@ internal sealed class MapVersionTests
         User months = years with { Age = 24 };
         Revision at = await Plain(store).PutAsync(1, years);
         LoomMap<int, User> map = Second(store);
-        LoomIndex<int, int, User> byMonths = map.AddIndex("months", user => user.Age);
-        await byMonths.RebuildAsync();
+        LoomIndex<string, int, User> byEmail = map.AddIndex("email", user => user.Email);
+        await byEmail.RebuildAsync();
 
         User? inCommit = null;
         await store.CommitAsync(async t => inCommit = await t.GetAsync(map, 1));
         await using IAsyncEnumerator<LoomChange<int, User>> watch = map.WatchAsync(at).GetAsyncEnumerator();
         await watch.MoveNextAsync();
-        User? indexed = (await byMonths.EqualTo(24).FirstOrDefaultAsync())?.Value;
+        User? indexed = (await byEmail.EqualTo("ann").FirstOrDefaultAsync())?.Value;
         Assert.That(new[] { await map.GetAsync(1), inCommit, watch.Current.Value, indexed }, Is.All.EqualTo(months));
         Assert.That(await Plain(store).GetRecordAsync(1), Is.EqualTo(new LoomRecord<int, User>(1, years, at)));
 
         await map.UpdateAsync(1, old => old! with { Age = old.Age + 1 });
         Assert.That((await map.GetAsync(1))!.Age, Is.EqualTo(25));
-        Assert.That(await byMonths.All().CountAsync(), Is.EqualTo(1));
+        Assert.That(await byEmail.All().CountAsync(), Is.EqualTo(1));
         Assert.That(() => Plain(store).Get(1), Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("version 2"));
         Assert.That(async () => await Plain(store).All().KeysAsync(), Refused(LoomErrorCode.OutdatedMap));
     }

@@ -101,11 +101,9 @@ internal sealed class QueryHabitTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
-        loans.AddIndex("hint", loan => loan.Hint);
-
-        await Assert.ThatAsync(
-            () => loans.PutAsync(1, new Loan { Hint = "h" }),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("only members that are stored")
+        Assert.That(
+            () => loans.AddIndex("hint", loan => loan.Hint),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Hint is no stored member")
         );
         Assert.That(await loans.CountAsync(), Is.Zero);
     }
@@ -118,15 +116,19 @@ internal sealed class QueryHabitTests
         LoomIndex<string, int, Loan> byReturn = loans.AddIndex("returned", loan => loan.Returned!);
         Assert.That(
             () => byReturn.EqualTo(null!),
-            Throws.ArgumentNullException.With.Message.Contains("Returned is null")
+            Throws.ArgumentNullException.With.Message.Contains("Returned == null")
         );
         Assert.That(
             () => loans.AddIndex("both", loan => new { loan.Title, loan.Returned }),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Write a tuple")
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("one selector for each part")
         );
 
-        LoomIndex<bool, int, Loan> open = loans.AddIndex("open", loan => loan.Returned is null);
-        LoomIndex<(string, string?), int, Loan> both = loans.AddIndex("both", loan => (loan.Title, loan.Returned));
+        LoomIndex<bool, int, Loan> open = loans.AddIndex("open", loan => loan.Returned == null);
+        LoomIndex<(string, string?), int, Loan> both = loans.AddIndex(
+            "both",
+            loan => loan.Title,
+            loan => loan.Returned
+        );
         await loans.PutAsync(1, new Loan());
         Assert.That(await open.EqualTo(true).CountAsync(), Is.EqualTo(1));
         Assert.That(await both.EqualTo(("t", null)).CountAsync(), Is.EqualTo(1));

@@ -135,8 +135,10 @@ internal sealed partial class RecordsSampleTests
 
         // sample: index-composite
         LoomMap<long, Order> archive = store.Map<long, Order>("archive");
-        LoomIndex<(string, decimal), long, Order> byCustomerAndTotal = archive.AddIndex("customer-total", order =>
-            (order.Customer, order.Total)
+        LoomIndex<(string, decimal), long, Order> byCustomerAndTotal = archive.AddIndex(
+            "customer-total",
+            order => order.Customer,
+            order => order.Total
         );
         await archive.InsertAsync(1, new Order("ann", 150m));
         await archive.InsertAsync(2, new Order("anna", 40m));

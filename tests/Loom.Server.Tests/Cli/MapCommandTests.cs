@@ -97,14 +97,21 @@ internal sealed class MapCommandTests : WithMaps
     public async Task Find_takes_a_value_of_each_type_as_people_write_it()
     {
         DateTime noon = new(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);
-        LoomMap<int, int> map = new(Node.Store, "m");
-        map.AddIndex("text", n => $"{n}, x");
-        map.AddIndex("first", n => ($"{n}", -n, 0.5m * n, 0.1 * n, 0.1f * n, (Guid?)null));
-        map.AddIndex("times", n =>
-            (noon.AddDays(n - 1), new DateOnly(2026, 1, n), TimeSpan.FromHours(n), new TimeOnly(n, 5), n == 1)
-        );
-        await map.PutAsync(1, 1);
-        await map.PutAsync(10, 10);
+        LoomMap<int, EachType> map = new(Node.Store, "m");
+        map.AddIndex("text", each => each.Text);
+        map.AddIndex("first", each => each.First);
+        map.AddIndex("times", each => each.Times);
+        foreach (int n in (int[])[1, 10])
+        {
+            await map.PutAsync(
+                n,
+                new(
+                    $"{n}, x",
+                    ($"{n}", -n, 0.5m * n, 0.1 * n, 0.1f * n, null),
+                    (noon.AddDays(n - 1), new DateOnly(2026, 1, n), TimeSpan.FromHours(n), new TimeOnly(n, 5), n == 1)
+                )
+            );
+        }
 
         string[][] searches =
         [
@@ -175,7 +182,7 @@ internal sealed class MapCommandTests : WithMaps
     public async Task Find_refuses_an_index_that_is_not_built_and_the_index_can_be_dropped()
     {
         await AddCustomersAsync();
-        IndexDefinition changed = new("email", "string", IsUnique: false, "_.Email.ToLower()");
+        IndexDefinition changed = new("email", "string", IsUnique: false, new([new(TermKind.Key) { Form = "string" }]));
         await Node.Store.PutAsync(new PutOperation(new MapKeys("customers").Definition(changed.Id), changed.Write()));
 
         Assert.That((await MapAsync("find", "customers", "email", "ann@x")).Error, Does.Contain(changed.Id));
@@ -263,4 +270,10 @@ internal sealed class MapCommandTests : WithMaps
         );
         Assert.That(map.Get(42)!.Name, Is.EqualTo("Zoe"));
     }
+
+    private sealed record EachType(
+        string Text,
+        (string, int, decimal, double, float, Guid?) First,
+        (DateTime, DateOnly, TimeSpan, TimeOnly, bool) Times
+    );
 }

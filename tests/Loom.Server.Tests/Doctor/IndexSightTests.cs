@@ -14,7 +14,12 @@ namespace Loom.Server.Tests.Doctor;
 internal sealed class IndexSightTests
 {
     private static readonly MapKeys Keys = new("users");
-    private static readonly IndexDefinition Email = new("email", "string", IsUnique: true, "_.Email");
+    private static readonly IndexDefinition Email = new(
+        "email",
+        "string",
+        IsUnique: true,
+        new([new(TermKind.Key) { Form = "string" }])
+    );
 
     private string directory = null!;
 

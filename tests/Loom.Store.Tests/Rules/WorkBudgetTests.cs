@@ -189,9 +189,11 @@ internal sealed class WorkBudgetTests
     public async Task A_large_index_is_dropped_in_steps_and_leaves_nothing([Values] bool isDefinedAgain)
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        LoomMap<int, int> map = store.Map<int, int>("m");
-        map.AddIndex("text", value => $"{value}".PadRight(10_000, 'x'));
-        await map.LoadAsync(Enumerable.Range(0, 300), value => value);
+        LoomMap<int, string> map = store.Map<int, string>("m");
+        map.AddIndex("text", text => text);
+        await map.LoadAsync(Enumerable.Range(10_000, 300).Select(length => new string('x', length)), text =>
+            text.Length
+        );
         MapKeys keys = new("m");
         KeyValue definition = store.Range(new RangeQuery(keys.IndexStates)).KeyValues[0];
         KeyRange entries = keys.Entries(keys.ReadState(definition.Key.Span).Index);

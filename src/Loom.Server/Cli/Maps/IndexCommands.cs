@@ -162,7 +162,7 @@ internal static class IndexCommands
             index.Stored.Id,
             index.Stored.Definition?.Type,
             IndexDefinition.IsUniqueId(index.Stored.Id),
-            index.Stored.Definition?.Selector,
+            index.Stored.Definition?.Selector.ToString(),
             index.Stored.IsBuilt,
             index.Pending.TotalCount,
             map.PendingKeys(index),

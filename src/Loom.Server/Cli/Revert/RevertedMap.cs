@@ -5,7 +5,7 @@ namespace Loom.Server.Cli.Revert;
 
 /// <summary>Keeps the indexes of one map correct during a revert.</summary>
 /// <remarks>
-/// Only the application can run an index's selector. But the store keeps a list of each record's index entries, and
+/// Only the application evaluates an index's selector. But the store keeps a list of each record's index entries, and
 /// that list is in the history too. So a record comes back with the entries that it had.
 /// </remarks>
 internal sealed class RevertedMap

@@ -1,0 +1,158 @@
+using System.Linq.Expressions;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.Store.Model;
+using Loom.Store.Values;
+
+namespace Loom.Store.Records;
+
+// The indexed values of records. They always come from the stored JSON, and never from the application's objects.
+internal sealed partial class MapLayout<TKey, TValue>
+{
+    /// <summary>Translates the lambdas of an index (<see cref="SelectorTranslator.Translate"/>), and adds it to the map.</summary>
+    /// <exception cref="NotSupportedException">Its values cannot be computed from the stored records.</exception>
+    public IndexLayout AddIndex(
+        string name,
+        KeyFormat values,
+        bool isUnique,
+        LambdaExpression? list,
+        LambdaExpression[] parts,
+        LambdaExpression? where
+    )
+    {
+        if (
+            format.Serializer is not JsonValues<TValue> json
+            || (json.Contract.Options.ReferenceHandler is { } references && references != ReferenceHandler.IgnoreCycles)
+        )
+        {
+            throw IndexErrors.NotJson(Indexes, name);
+        }
+
+        SelectorTranslator translator = new(typeof(TKey), json.Contract);
+        IndexSelector selector;
+        try
+        {
+            selector = translator.Translate(list, parts, where);
+        }
+        catch (NotSupportedException reason)
+        {
+            throw IndexErrors.CannotCompute(Indexes, name, reason);
+        }
+
+        IndexLayout index = new(new(name, values.Forms, isUnique, selector), translator.Checks, ValuesOfStored);
+        Indexes.Add(index);
+        return index;
+    }
+
+    /// <summary>Returns whether a stored value has an older version than the map, so that a read upgrades it.</summary>
+    public bool IsOlder(ReadOnlyMemory<byte> stored) => Version > 1 && RecordVersion.Split(stored).Version < Version;
+
+    /// <summary>Parses a record. Its depth needs no limit here, because the map's serializer has accepted it.</summary>
+    private static JsonDocument Parse(ReadOnlyMemory<byte> json) =>
+        JsonDocument.Parse(json, new() { MaxDepth = int.MaxValue });
+
+    /// <summary>Returns whether a stored value has exactly these values in an index.</summary>
+    private static bool HasValues(IndexLayout index, string id, ReadOnlyMemory<byte> stored, IndexValues values)
+    {
+        try
+        {
+            using JsonDocument json = Parse(RecordVersion.Split(stored).Value);
+            SelectorRun run = new(id, json.RootElement);
+            return IndexBatch.AreSame(values, new(index.Id, run.ValuesOf(index.Definition.Selector)));
+        }
+        catch (Exception otherShape)
+            when (otherShape
+                    is JsonException
+                        or KeyNotFoundException
+                        or InvalidOperationException
+                        or FormatException
+                        or OverflowException
+            )
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns the values in each index of a record that this process has just serialized.</summary>
+    private IndexValues[] IndexedValuesOf(string id, byte[] bytes)
+    {
+        IReadOnlyList<IndexLayout> indexes = Indexes.All;
+        if (indexes.Count == 0)
+        {
+            return [];
+        }
+
+        using JsonDocument json = Parse(bytes);
+        IndexValues[] indexed = new IndexValues[indexes.Count];
+        for (int i = 0; i < indexed.Length; i++)
+        {
+            indexed[i] = Evaluate(indexes[i], id, json.RootElement);
+        }
+
+        RequireSmall(id, indexed);
+        return indexed;
+    }
+
+    private IndexValues Evaluate(IndexLayout index, string id, JsonElement json)
+    {
+        try
+        {
+            return index.Evaluate(id, json);
+        }
+        catch (Exception reason) when (reason is not OutOfMemoryException)
+        {
+            // A check runs the application's converters and getters, which may throw anything in the middle of a read.
+            ReadMembers.Clear();
+            throw IndexErrors.CannotCompute(Indexes, index.Name, reason);
+        }
+    }
+
+    /// <summary>
+    /// Returns the values of a record that any writer has stored. An initializer or an upgrade function may give the
+    /// application other values than the JSON has. A query for those would miss the record, so that is an error.
+    /// </summary>
+    private IndexValues ValuesOfStored(IndexLayout index, KeyValue record)
+    {
+        string id = IdOf(record);
+        _ = ReadKey(id);
+        TValue value = ReadValue(id, record);
+        IndexValues read;
+        try
+        {
+            using JsonDocument json = JsonSerializer.SerializeToDocument(
+                value,
+                ((JsonValues<TValue>)format.Serializer).Contract
+            );
+            read = Evaluate(index, id, json.RootElement);
+        }
+        catch (Exception reason) when (reason is not OutOfMemoryException)
+        {
+            throw IndexErrors.CannotIndex(RecordPrefix + id, reason);
+        }
+
+        RequireSmall(id, [read]);
+        return HasValues(index, id, record.Value, read)
+            ? read
+            : throw IndexErrors.ReadsOtherValue(Indexes, index, RecordPrefix + id);
+    }
+
+    /// <summary>Refuses a put whose indexed values change when <c>KeepWritingVersion</c> converts the record.</summary>
+    private void RequireSameInOlderVersion(string id, byte[] stored, IndexValues[] indexed)
+    {
+        for (int i = 0; i < indexed.Length && IsOlder(stored); i++)
+        {
+            if (!HasValues(Indexes.All[i], id, stored, indexed[i]))
+            {
+                throw IndexErrors.DiffersInOlderVersion(Indexes, Indexes.All[i]);
+            }
+        }
+    }
+
+    private void RequireSmall(string id, ReadOnlySpan<IndexValues> values)
+    {
+        if (IndexList.BytesOf(values) is > IndexList.MaxBytes and var bytes)
+        {
+            throw IndexErrors.TooLarge(RecordPrefix + id, bytes);
+        }
+    }
+}

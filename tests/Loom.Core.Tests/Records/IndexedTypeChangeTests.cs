@@ -1,0 +1,225 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.Store.Model;
+using Loom.Store.Records;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.Core.Tests.Records.Shop;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>An index reads the stored JSON. Where the application would read something else, it is told so.</summary>
+[OnEachStore]
+internal sealed class IndexedTypeChangeTests
+{
+    internal enum OldState
+    {
+        Queued,
+        Failed,
+    }
+
+    internal enum NewState
+    {
+        Queued,
+        Sending,
+        Failed,
+    }
+
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task Old_and_new_servers_find_all_records_after_a_member_is_inserted_into_an_enum()
+    {
+        await using SuiteStore test = new();
+        using IHost oldHost = await StartAsync<OldState>();
+        Mails<OldState> old = oldHost.Services.GetRequiredService<Mails<OldState>>();
+        await old.PutAsync(1, OldState.Failed);
+        using IHost newHost = await StartAsync<NewState>();
+        Mails<NewState> next = newHost.Services.GetRequiredService<Mails<NewState>>();
+        await next.PutAsync(2, NewState.Failed);
+        await old.PutAsync(3, OldState.Failed);
+        await next.PutAsync(4, NewState.Sending);
+
+        Assert.That(await next.ByState.EqualTo(NewState.Failed).KeysAsync(), Is.EqualTo([1, 2, 3]));
+        Assert.That(await next.ByState.All().KeysAsync(), Is.EqualTo([4, 1, 2, 3]));
+        await newHost.StopAsync();
+        Assert.That(await old.ByState.EqualTo(OldState.Failed).KeysAsync(), Is.EqualTo([1, 2, 3]));
+        await oldHost.StopAsync();
+
+        async Task<IHost> StartAsync<TState>()
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddLoom().AddMap<Mails<TState>>().Services.UseSuiteStore(test.StartProcess());
+            IHost host = builder.Build();
+            await host.StartAsync();
+            return host;
+        }
+    }
+
+    [TestCase("Failed", "00000000000000000001")]
+    [TestCase("failed", "00000000000000000001")]
+    [TestCase("Sending", "?Sending")]
+    public void A_name_that_the_enum_lacks_equals_no_member(string stored, string indexed)
+    {
+        IndexValues values = new Mails<OldState>(SuiteStore.Open())
+            .Layout.Indexes.All[0]
+            .Evaluate("", JsonElement.Parse($"\"{stored}\""));
+        Assert.That(values.Values.Select(KeyText.Of), Is.EqualTo([indexed]));
+    }
+
+    [Test]
+    public async Task A_record_that_lacks_a_member_is_indexed_under_its_default()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Item>("m").PutAsync(1, new("eggs", 2));
+        LoomMap<int, Grown> map = new(store, "m");
+        LoomIndex<(int, bool, NewState, string, int, decimal, string), int, Grown> index = map.AddIndex("all", x =>
+            ValueTuple.Create(x.Size, x.IsActive, x.State, x.Note, x.Tags.Count, x.Price, x.Declared)
+        );
+        await index.RebuildAsync();
+
+        Assert.That(await index.EqualTo((3, true, NewState.Sending, "", 0, 0, "en")).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(
+            () => store.Map<int, Grown>("m").AddIndex("x", x => x.Undeclared).RebuildAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("[DefaultValue]")
+        );
+        Assert.That(
+            () => store.Map<int, Grown>("m").AddIndex("y", x => x.IsMany).RebuildAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt)
+        );
+    }
+
+    [Test]
+    public async Task An_upgrade_that_changes_an_indexed_value_is_noticed_and_the_advice_works([Values] bool unique)
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Item> dozens = new(store, "m");
+        dozens.AddIndex("count", item => item.Count, unique);
+        await dozens.PutAsync(1, new("eggs", 2));
+        LoomMap<int, Item> map = Pieces(store);
+        LoomIndex<int, int, Item> byCount = map.AddIndex("count", item => item.Count, unique);
+
+        Assert.That(() => byCount.All().KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(
+            () => byCount.RebuildAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("old => old")
+        );
+        Assert.That(() => byCount.EqualTo(24).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+
+        if (unique)
+        {
+            await map.DropIndexAsync("count");
+        }
+
+        await (unique ? Pieces(store) : map).UpdateAsync(1, old => old);
+        await byCount.RebuildAsync();
+        Assert.That(await byCount.EqualTo(24).KeysAsync(), Is.EqualTo([1]));
+    }
+
+    [Test]
+    public async Task An_older_version_must_store_the_same_indexed_value()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Item> pieces = Pieces(store);
+        pieces.KeepWritingVersion(1, LoomSerializer.Json<Item>(), item => item with { Count = item.Count / 12 });
+        pieces.AddIndex("count", item => item.Count);
+        Assert.That(
+            () => pieces.PutAsync(1, new("eggs", 24)),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("[JsonPropertyName]")
+        );
+
+        LoomMap<int, Item> old = new(store, "names");
+        old.AddIndex("name", item => item.Name);
+        await old.PutAsync(1, new("eggs", 2));
+        LoomMap<int, Titled> renamed = new(store, "names");
+        renamed.SetVersion(2, (_, bytes) => LoomSerializer.Json<Titled>().Deserialize(bytes));
+        renamed.KeepWritingVersion(1, LoomSerializer.Json<Item>(), item => new Item(item.Title, item.Count));
+        LoomIndex<string, int, Titled> byTitle = renamed.AddIndex("name", item => item.Title);
+        await renamed.PutAsync(2, new("eggs", 3));
+        Assert.That(await byTitle.EqualTo("eggs").KeysAsync(), Is.EqualTo([1, 2]));
+    }
+
+    [Test]
+    public async Task A_converter_or_a_getter_that_changes_the_value_refuses_the_put()
+    {
+        LoomMap<int, Converted> map = new(SuiteStore.Open(), "m");
+        map.AddIndex("code", x => x.Code);
+        map.AddIndex("email", x => x.Email);
+        await map.PutAsync(1, new() { Code = "aba", Email = "ann" });
+
+        Assert.That(
+            () => map.PutAsync(2, new() { Code = "ab" }),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("converter")
+        );
+        Assert.That(
+            () => map.PutAsync(2, new() { Email = " ann" }),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("getter of Email")
+        );
+        Assert.That(await map.CountAsync(), Is.EqualTo(1));
+    }
+
+    private static LoomMap<int, Item> Pieces(ILoomStore store)
+    {
+        LoomMap<int, Item> map = new(store, "m");
+        map.SetVersion(2, (_, bytes) =>
+        {
+            Item old = LoomSerializer.Json<Item>().Deserialize(bytes);
+            return old with { Count = 12 * old.Count };
+        });
+        return map;
+    }
+
+    internal sealed class Mails<TState> : LoomMap<int, TState>
+    {
+        public Mails(ILoomStore store)
+            : base(store, "mails") => ByState = AddIndex("state", state => state);
+
+        public LoomIndex<TState, int, TState> ByState { get; }
+    }
+
+    internal sealed record Titled([property: JsonPropertyName("Name")] string Title, int Count);
+
+    internal sealed record Grown(string Name, int Count, int Size = 3)
+    {
+        public bool IsActive { get; init; } = true;
+
+        public NewState State { get; init; } = NewState.Sending;
+
+        public string Note { get; init; } = "";
+
+        public List<string> Tags { get; init; } = [];
+
+        public decimal Price { get; init; }
+
+        [DefaultValue("en")]
+        public string Declared { get; init; } = "en";
+
+        public string Undeclared { get; init; } = "en";
+
+        public bool IsMany { get; init; } = Count > 1;
+    }
+
+    internal sealed class Converted
+    {
+        [JsonConverter(typeof(Backwards))]
+        public string Code { get; set; } = "";
+
+        public string Email
+        {
+            get => field.Trim();
+            set;
+        } = "";
+    }
+
+    internal sealed class Backwards : JsonConverter<string>
+    {
+        public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            string.Concat(reader.GetString()!.Reverse());
+
+        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(string.Concat(value.Reverse()));
+    }
+}
