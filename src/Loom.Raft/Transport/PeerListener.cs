@@ -136,6 +136,15 @@ internal sealed class PeerListener : IDisposable
                 Receive(wire!, peer, channel);
             }
         }
+        catch (Exception e) when (e is SocketException || (e is ObjectDisposedException && socket.SafeHandle.IsClosed))
+        {
+            // Another thread may close the socket at any moment, as when the peer's next connection replaces this one.
+            context.Log.LogDebug(
+                RaftEvents.ConnectionEnded,
+                "A connection to the peer port ended: {Reason}",
+                e.Message
+            );
+        }
         finally
         {
             _ = pending.Remove(node);

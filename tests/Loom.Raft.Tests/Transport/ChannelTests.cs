@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Loom.Platform;
@@ -15,6 +16,29 @@ public sealed class ChannelTests
 {
     private static readonly MemberId East = new(1);
     private static readonly MemberId West = new(2);
+
+    [Test]
+    public void A_connection_that_is_replaced_while_it_is_set_up_does_not_fail_the_member()
+    {
+        using Pair pair = new();
+        using BlockingCollection<Thread> serving = [];
+        TaskCompletionSource replaced = new();
+        pair.WestEvents.OnServe = connection =>
+        {
+            serving.Add(Thread.CurrentThread);
+            replaced.Task.Wait();
+            connection.LimitSilence(1_000_000_000);
+        };
+
+        using BulkConnection first = pair.East.Bulk.Dial(West);
+        Assert.That(serving.TryTake(out Thread? ofFirst, 60_000));
+        using BulkConnection second = pair.East.Bulk.Dial(West);
+        Assert.That(serving.TryTake(out Thread? ofSecond, 60_000));
+        replaced.SetResult();
+
+        Assert.That(ofFirst!.Join(60_000) && ofSecond!.Join(60_000));
+        Assert.That(pair.WestEvents.Failure, Is.Null);
+    }
 
     [Test]
     public void Messages_arrive_in_order_and_a_long_append_lets_heartbeats_pass()
