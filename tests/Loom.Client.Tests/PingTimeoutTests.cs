@@ -49,6 +49,28 @@ internal sealed class PingTimeoutTests
         );
     }
 
+    [TestCase(true, true, ExpectedResult = true)]
+    [TestCase(true, false, ExpectedResult = false)]
+    [TestCase(false, true, ExpectedResult = false)]
+    [Category(Tier.Slow)]
+    public async Task<bool> A_write_that_cannot_be_retried_keeps_its_connection_to_a_server_that_was_only_paused(
+        bool isSameServer,
+        bool mustFinish
+    )
+    {
+        using Relay relay = new(SharedServers.Follower.Endpoint);
+        using ServerConnection server = new(new($"http://{relay.Endpoint}"), IPEndPoint.Parse(relay.Endpoint), new());
+        await server.GreetAsync(ByteString.Empty, CancellationToken.None);
+        relay.Freeze();
+        server.Follow(() => { }, null, CancellationToken.None);
+        using ServerConnection.Waiter call = server.Wait(requestBytes: 0, mustFinish);
+        await Wait.UntilAsync(() => server.Health == ServerHealth.Silent);
+
+        server.Leave(IPEndPoint.Parse(isSameServer ? relay.Endpoint : SharedServers.Follower.Endpoint));
+
+        return server.Health != ServerHealth.Broken;
+    }
+
     private static async Task SuspectAsync(PingTimeout pings, Action<Relay> silence)
     {
         using Relay relay = new(SharedServers.Follower.Endpoint);

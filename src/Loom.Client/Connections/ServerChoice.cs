@@ -283,7 +283,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         current = server;
         ancestry = server.Hello.Ancestry.IsEmpty ? ancestry : server.Hello.Ancestry;
         server.Follow(OnHealthChanged, settings.IsForCommand ? null : pings, closed.Token);
-        old?.Leave();
+        old?.Leave(server.Address);
         Announce();
         settings.Log.LogInformation(
             ClientEvents.ServerChosen,

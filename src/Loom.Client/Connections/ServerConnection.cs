@@ -46,6 +46,7 @@ internal sealed class ServerConnection : IDisposable
     private CancellationTokenRegistration closing;
     private volatile ServerHealth health;
     private volatile bool wasHeard;
+    private volatile bool isServerAlive;
     private PingTimeout? timeout;
     private long roundTrip;
     private long slowestPing;
@@ -121,6 +122,14 @@ internal sealed class ServerConnection : IDisposable
     public CancellationToken Left => left.Token;
 
     /// <summary>
+    /// Whether a connection that the client has left stays open although it is silent. A server that has responded on a
+    /// new connection was only paused, and closing the old one would leave the outcome of its writes unknown. So they
+    /// may wait until their timeout, unless that would delay a call that can be retried.
+    /// </summary>
+    private bool OutlastsSilence =>
+        isServerAlive && Volatile.Read(ref finishing) is > 0 and int writes && writes == CallsUnderWay;
+
+    /// <summary>
     /// Sends the first ping on this connection. If <paramref name="ancestry"/> identifies the client's cluster, the
     /// server also says whether its own cluster succeeds that one, as it does after a restore.
     /// </summary>
@@ -186,10 +195,15 @@ internal sealed class ServerConnection : IDisposable
     /// Stops using this server. The connection closes when its calls have ended, or at once if they are unlikely to
     /// succeed because the server is silent or not ready.
     /// </summary>
-    public void Leave()
+    /// <param name="next">The address of the connection that replaces this one.</param>
+    public void Leave(EndPoint next)
     {
+        isServerAlive = next.Equals(Address);
         _ = left.CancelAsync();
-        if (health == ServerHealth.Silent || (health == ServerHealth.Unready && Volatile.Read(ref finishing) == 0))
+        if (
+            (health == ServerHealth.Silent && !OutlastsSilence)
+            || (health == ServerHealth.Unready && Volatile.Read(ref finishing) == 0)
+        )
         {
             Dispose();
         }
@@ -294,7 +308,7 @@ internal sealed class ServerConnection : IDisposable
             }
 
             isSilent = silentTicks > 0 && IsPingOverdue();
-            isDone = Left.IsCancellationRequested && (isSilent || !isAwaited);
+            isDone = Left.IsCancellationRequested && ((isSilent && !OutlastsSilence) || !isAwaited);
         }
 
         if (isDone)
