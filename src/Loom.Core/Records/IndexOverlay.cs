@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
@@ -11,118 +12,91 @@ namespace Loom.Store.Records;
 /// that the query's own transaction has written, because the store changes entries only at the commit. The overlay
 /// hides their stored entries, and merges the right ones into each step of the query.
 /// </remarks>
-/// <param name="keys">The map.</param>
-/// <param name="index">The index.</param>
-/// <param name="idParts">How many parts the keys of the map have.</param>
-/// <param name="query">The query, of which only the range and the direction are used.</param>
-internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts, RangeQuery query)
+/// <param name="map">The map.</param>
+/// <param name="written">The right entries of those records.</param>
+internal sealed class IndexOverlay(MapIndexes map, WrittenEntries written)
 {
-    // The right values of each record whose stored entries are hidden, by the record's key. A null means that the
-    // record must still be read.
-    private readonly Dictionary<KeyRange, IndexValues?> replaced = [];
-    private readonly List<KeyRange> deletedRanges = [];
-    private Queue<KeyValue> added = [];
-
     /// <summary>
     /// Computes the right index entries for the records whose stored ones may be outdated: those that
     /// <paramref name="marks"/> names as written without this index, and those that the transaction has written.
     /// </summary>
-    /// <returns>Whether any entry needs a correction.</returns>
-    public async ValueTask<bool> ReadAsync(
+    /// <returns>The overlay, or null if no entry needs a correction.</returns>
+    public static async ValueTask<IndexOverlay?> ReadAsync(
         Reader reader,
+        MapIndexes map,
+        IndexLayout index,
         IReadOnlyList<KeyValue> marks,
         Revision at,
         CancellationToken ct
     )
     {
-        Operation[] writes = reader.OwnWritesAt(keys.Records, at);
-        if (marks.Count + writes.Length == 0)
+        WrittenEntries written = reader.AddOwnWrites(new(map.Keys, index.Id), at);
+        if (marks.Count == 0 && written.Unindexed.IsEmpty)
         {
-            return false;
+            return written.IsEmpty ? null : new(map, written);
         }
 
-        int markLength = keys.Pending(index.Id, []).Length;
-        foreach (KeyValue mark in marks)
-        {
-            replaced[KeyRange.Single(keys.Record(mark.Key.Span[markLength..]))] = null;
-        }
-
-        Array.ForEach(writes, Apply);
-        await ReadUnknownAsync(reader, at, ct).ConfigureAwait(false);
-        added = new(Sorted(replaced.SelectMany(one => EntriesOf(keys.IdOf(one.Key.Start), one.Value!))));
-        return true;
-    }
-
-    /// <summary>
-    /// Returns one page of stored index entries, with the outdated ones replaced by the right ones. Call it once for
-    /// each page, in their order.
-    /// </summary>
-    public IReadOnlyList<KeyValue> Correct(RangeResult step)
-    {
-        List<KeyValue> entries =
+        int markLength = map.Keys.Pending(index.Id, []).Length;
+        KeyRange[] pending =
         [
-            .. step.KeyValues.Where(entry => !IsReplaced(keys.Record(MapKeys.IdInEntry(entry.Key.Span, idParts)))),
+            .. marks
+                .Select(mark => KeyRange.Single(map.Keys.Record(mark.Key.Span[markLength..])))
+                .Where(record => !written.Replaces(record))
+                .Union(written.Unindexed),
         ];
-        while (added.TryPeek(out KeyValue? next) && !(step.HasMore && Order(next, step.KeyValues[^1]) > 0))
-        {
-            entries.Add(added.Dequeue());
-        }
-
-        return Sorted(entries);
-    }
-
-    private bool IsReplaced(byte[] record) =>
-        replaced.ContainsKey(KeyRange.Single(record)) || deletedRanges.Exists(range => range.Contains(record));
-
-    private void Apply(Operation write)
-    {
-        if (write is PutOperation put)
-        {
-            replaced[KeyRange.Single(put.Key)] = IndexedValues.Read(put.IndexedValues)?.Indexes.Find(index.Id);
-        }
-        else if (write is DeleteOperation { Range: { IsSingle: true } key })
-        {
-            replaced[key] = new(index.Id, []);
-        }
-        else if (write is DeleteOperation { Range: var range })
-        {
-            deletedRanges.Add(range);
-            replaced.Keys.Where(key => range.Contains(key.Start.Span)).ToList().ForEach(key => replaced.Remove(key));
-        }
-    }
-
-    private async ValueTask ReadUnknownAsync(Reader reader, Revision at, CancellationToken ct)
-    {
-        foreach (KeyRange[] some in replaced.Where(one => one.Value is null).Select(one => one.Key).ToList().Chunk(100))
+        foreach (KeyRange[] some in pending.Chunk(100))
         {
             KeyValue?[] records = await reader
                 .GetManyAsync(some.Select(key => key.Start.ToArray()), at, ct)
                 .ConfigureAwait(false);
             for (int i = 0; i < some.Length; i++)
             {
-                try
-                {
-                    replaced[some[i]] = records[i] is { } record ? index.ValuesOf(record) : new(index.Id, []);
-                }
-                catch (LoomException error) when (IndexLayout.HasNoValues(error))
-                {
-                    // The record has no value that a query could ask for, so its old entries stay. A query that reaches
-                    // them reports the error, and other queries go on.
-                    replaced.Remove(some[i]);
-                }
+                written = WithPending(written, index, some[i], records[i]);
             }
+        }
+
+        return new(map, written);
+    }
+
+    /// <summary>
+    /// Returns the page of stored index entries that <paramref name="query"/> has read, with the outdated ones replaced
+    /// by the right ones. The result is lazy, because a caller may want only the first of a thousand new entries.
+    /// </summary>
+    public IEnumerable<KeyValue> Correct(RangeQuery query, RangeResult step)
+    {
+        bool isDescending = query.SortOrder == SortOrder.Descend;
+        int direction = isDescending ? -1 : 1;
+        Queue<KeyValue> stored = new(step.KeyValues.Where(entry => !IsOutdated(entry)));
+        foreach (ReadOnlyMemory<byte> added in written.Added.In(new RangeMerge(query, []).Seen(step), isDescending))
+        {
+            while (stored.TryPeek(out KeyValue? next) && direction * ByteOrder.Instance.Compare(next.Key, added) < 0)
+            {
+                yield return stored.Dequeue();
+            }
+
+            yield return new KeyValue(added, default, default, default, 0, LeaseId.None);
+        }
+
+        foreach (KeyValue entry in stored)
+        {
+            yield return entry;
         }
     }
 
-    private IEnumerable<KeyValue> EntriesOf(ReadOnlyMemory<byte> id, IndexValues values) =>
-        values
-            .Values.Select(value => keys.Entry(index.Id, value.Span, id.Span))
-            .Where(key => query.Range.Contains(key))
-            .Select(key => new KeyValue(key, default, default, default, 0, LeaseId.None));
+    private static WrittenEntries WithPending(WrittenEntries written, IndexLayout index, KeyRange key, KeyValue? record)
+    {
+        try
+        {
+            return written.With(key, record is null ? [] : written.EntriesOf(record.Key, index.ValuesOf(record)));
+        }
+        catch (LoomException error) when (IndexLayout.HasNoValues(error))
+        {
+            // The record has no value that a query could ask for, so its old entries stay. A query that reaches them
+            // reports the error, and other queries go on.
+            return written;
+        }
+    }
 
-    private List<KeyValue> Sorted(IEnumerable<KeyValue> entries) =>
-        [.. entries.Order(Comparer<KeyValue>.Create(Order))];
-
-    private int Order(KeyValue one, KeyValue other) =>
-        one.Key.Span.SequenceCompareTo(other.Key.Span) * (query.SortOrder == SortOrder.Descend ? -1 : 1);
+    private bool IsOutdated(KeyValue entry) =>
+        written.Replaces(KeyRange.Single(map.Keys.Record(MapKeys.IdInEntry(entry.Key.Span, map.IdParts))));
 }

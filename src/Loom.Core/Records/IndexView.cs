@@ -98,11 +98,10 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             return null;
         }
 
-        IndexOverlay overlay = new(map.Keys, index, map.IdParts, first);
-        return new(
-            step,
-            await overlay.ReadAsync(reader, read[2].KeyValues, step.Revision, ct).ConfigureAwait(false) ? overlay : null
-        );
+        IndexOverlay? overlay = await IndexOverlay
+            .ReadAsync(reader, map, index, read[2].KeyValues, step.Revision, ct)
+            .ConfigureAwait(false);
+        return new(step, overlay);
     }
 
     private static async ValueTask<bool> IsEmptyAsync(Reader reader, MapIndexes map, Revision at, CancellationToken ct)

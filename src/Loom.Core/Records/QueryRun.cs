@@ -42,6 +42,9 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     private IReadOnlyList<KeyValue> pairs = [];
     private int next;
 
+    // With an overlay, the further parts of the present step, to which it may have added any number of entries.
+    private IEnumerator<KeyValue[]>? corrected;
+
     // The query of the next step, or null after the last one.
     private RangeQuery? rest;
 
@@ -144,7 +147,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// </summary>
     public async ValueTask<bool> HasNextAsync(CancellationToken ct)
     {
-        while (next == pairs.Count && rest is { } query)
+        while (next == pairs.Count && !TryEnterCorrected() && rest is { } query)
         {
             Enter(query, (await Scan.StepAsync(reader, query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0]);
         }
@@ -178,6 +181,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
     public void Dispose()
     {
+        corrected?.Dispose();
         activity?.SetTag("loom.records_read", recordsRead);
         activity?.Dispose();
     }
@@ -210,9 +214,23 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// </summary>
     private void Enter(RangeQuery query, RangeResult step)
     {
-        pairs = view.Overlay?.Correct(step) ?? step.KeyValues;
+        corrected = view.Overlay?.Correct(query, step).Chunk(RecordsInRequest).GetEnumerator();
+        pairs = corrected is null ? step.KeyValues : [];
         next = 0;
         rest = Scan.After(query, step);
+    }
+
+    /// <summary>Goes on to the next part of a page that the overlay corrects, and returns whether there is one.</summary>
+    private bool TryEnterCorrected()
+    {
+        if (corrected is null || !corrected.MoveNext())
+        {
+            return false;
+        }
+
+        pairs = corrected.Current;
+        next = 0;
+        return true;
     }
 
     /// <summary>Reads the records that the next index entries point to, in one batch.</summary>

@@ -59,20 +59,20 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
 
     /// <summary>
-    /// Returns the transaction's uncommitted writes to a range that this reader sees, or none if <paramref name="at"/>
-    /// is not the transaction's revision. The reader must come from <c>Pinned</c>. Call this after a read, because a
-    /// read waits until those writes are known.
+    /// Returns the entries of an index after the transaction's uncommitted writes that this reader sees. It adds none
+    /// if <paramref name="at"/> is not the transaction's revision. The reader must come from <c>Pinned</c>. Call this
+    /// after a read, because a read waits until those writes are known.
     /// </summary>
-    public Operation[] OwnWritesAt(KeyRange range, Revision at)
+    public WrittenEntries AddOwnWrites(WrittenEntries before, Revision at)
     {
         if (Transaction is not { } run || at.Number != run.Revision)
         {
-            return [];
+            return before;
         }
 
         lock (run.Gate)
         {
-            return OwnWrites.Within(range, At!);
+            return run.Writes.EntriesAfter(before, At!.Count);
         }
     }
 

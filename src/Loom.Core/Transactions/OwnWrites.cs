@@ -17,10 +17,13 @@ internal static class OwnWrites
     /// </summary>
     /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested
     /// transaction.</exception>
-    public static Operation[] Within(KeyRange range, ReadPosition at)
+    public static Operation[] Within(KeyRange range, ReadPosition at) => Within(range, at.Writes.Near(range, at.Count));
+
+    /// <summary>Returns the puts and deletes among these writes that may change a range, in their order.</summary>
+    public static Operation[] Within(KeyRange range, ReadOnlySpan<Operation> writes)
     {
         List<Operation>? found = null;
-        foreach (Operation write in at.Writes.Near(range, at.Count))
+        foreach (Operation write in writes)
         {
             Find(range, write, isConditional: false, ref found);
         }

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using Loom.Store.Model;
+
+namespace Loom.Store.Transactions;
+
+/// <summary>
+/// The entries that uncommitted writes will make in one index. The store changes entries only at the commit, so a query
+/// inside a transaction takes the entries of the written records from here (rule X7).
+/// </summary>
+/// <remarks>
+/// It is immutable, because a query must not see the writes that are made while it runs. The next query builds on the
+/// last value, so each write is looked at once, however many queries follow it.
+/// </remarks>
+/// <param name="Keys">The map.</param>
+/// <param name="Index">The id of the index.</param>
+internal sealed record WrittenEntries(MapKeys Keys, string Index)
+{
+    /// <summary>How many writes of its list this value includes, or -1 if one of them was not known yet.</summary>
+    public int Position { get; init; }
+
+    /// <summary>The entries that the written records have now.</summary>
+    public SortedKeys Added { get; private init; } = SortedKeys.Empty;
+
+    /// <summary>The keys of the records whose last put has no values for this index.</summary>
+    public ImmutableHashSet<KeyRange> Unindexed { get; private init; } = [];
+
+    /// <summary>Whether no record of the map was written.</summary>
+    public bool IsEmpty => ByRecord.IsEmpty && DeletedRanges.IsEmpty && Unindexed.IsEmpty;
+
+    private ImmutableDictionary<KeyRange, byte[][]> ByRecord { get; init; } =
+        ImmutableDictionary<KeyRange, byte[][]>.Empty;
+
+    private ImmutableList<KeyRange> DeletedRanges { get; init; } = [];
+
+    /// <summary>Returns whether the stored entries of a record are outdated, because it was put or deleted.</summary>
+    public bool Replaces(KeyRange record) =>
+        ByRecord.ContainsKey(record) || DeletedRanges.Exists(range => range.Contains(record.Start.Span));
+
+    /// <summary>Returns the entries after further puts and deletes of the map's records.</summary>
+    public WrittenEntries After(Operation[] writes) =>
+        writes.Aggregate(this, static (entries, write) => entries.After(write));
+
+    /// <summary>Returns the entries after a record has got these entries in place of all that it had.</summary>
+    public WrittenEntries With(KeyRange record, byte[][] entries) =>
+        this with
+        {
+            Added = Added.Except(ByRecord.GetValueOrDefault(record, [])).Union(entries),
+            ByRecord = ByRecord.SetItem(record, entries),
+            Unindexed = Unindexed.Remove(record),
+        };
+
+    /// <summary>Returns the keys of the entries that a record has for its indexed values.</summary>
+    public byte[][] EntriesOf(ReadOnlyMemory<byte> record, IndexValues values) =>
+        [.. values.Values.Select(value => Keys.Entry(values.Index, value.Span, Keys.IdOf(record).Span))];
+
+    private WrittenEntries After(Operation write) =>
+        write is PutOperation put ? AfterPut(put) : AfterDelete(((DeleteOperation)write).Range);
+
+    private WrittenEntries AfterPut(PutOperation put)
+    {
+        KeyRange record = KeyRange.Single(put.Key);
+        if (IndexedValues.Read(put.IndexedValues)?.Indexes.Find(Index) is { } values)
+        {
+            return With(record, EntriesOf(put.Key, values));
+        }
+
+        return this with
+        {
+            Added = Added.Except(ByRecord.GetValueOrDefault(record, [])),
+            ByRecord = ByRecord.Remove(record),
+            Unindexed = Unindexed.Add(record),
+        };
+    }
+
+    private WrittenEntries AfterDelete(KeyRange range)
+    {
+        if (range.IsSingle)
+        {
+            return With(range, []);
+        }
+
+        WrittenEntries after = this with { DeletedRanges = DeletedRanges.Add(range) };
+        foreach (KeyRange record in ByRecord.Keys.Concat(Unindexed).Where(key => range.Contains(key.Start.Span)))
+        {
+            after = after.With(record, []);
+        }
+
+        return after;
+    }
+}

@@ -1,0 +1,112 @@
+namespace Loom.Core.Tests.Records;
+
+/// <summary>A map with two indexes, and random steps of transactions that run on it and on a dictionary.</summary>
+internal sealed class ModelMap
+{
+    private const int Values = 4;
+
+    private readonly SortedDictionary<int, Post> model = [];
+    private readonly LoomMap<int, Post> map;
+    private readonly LoomIndex<int, int, Post> byTopic;
+    private readonly LoomIndex<int, int, Post> byTag;
+    private readonly int keys;
+
+    private ModelMap(ILoomStore store, int keys)
+    {
+        this.keys = keys;
+        map = new(store, "posts");
+        byTopic = map.AddIndex("topic", post => post.Topic);
+        byTag = map.AddListIndex("tag", post => post.Tags);
+    }
+
+    public static async Task<ModelMap> FillAsync(ILoomStore store, int keys)
+    {
+        ModelMap filled = new(store, keys);
+        Step[] puts = [.. Enumerable.Range(0, keys).Select(key => filled.Put(key, DrawPost(new Random(key))))];
+        await store.CommitAsync(t => RunAsync(t, puts));
+        _ = Replay(puts);
+        return filled;
+    }
+
+    /// <summary>Runs the steps in a transaction, and returns what each has seen.</summary>
+    public static async Task<string[]> RunAsync(LoomTransaction t, Step[] steps)
+    {
+        List<string> seen = [];
+        foreach (Step step in steps)
+        {
+            seen.Add(await step.Run(t));
+        }
+
+        return [.. seen];
+    }
+
+    /// <summary>Runs the steps on the dictionary, and returns what each should have seen.</summary>
+    public static string[] Replay(Step[] steps) => Array.ConvertAll(steps, step => step.Replay());
+
+    public Step Draw(Random random)
+    {
+        int key = random.Next(keys);
+        Post post = DrawPost(random);
+        (LoomQuery<int, Post> query, IEnumerable<int> expected) = DrawQuery(random);
+        return random.Next(100) switch
+        {
+            < 25 => Put(key, post),
+            < 35 => Write(t => _ = t.UpdateAsync(map, key, _ => post), () => model[key] = post),
+            < 42 => Write(t => t.Delete(map, key), () => model.Remove(key)),
+            < 44 => Write(
+                t => _ = t.Query(query).DeleteAsync(),
+                () => expected.ToList().ForEach(one => model.Remove(one))
+            ),
+            < 50 => new(async _ => string.Join(' ', await query.KeysAsync()), () => string.Join(' ', expected)),
+            < 60 => new(
+                async _ => $"first {(await query.FirstOrDefaultAsync())?.Key ?? -1}",
+                () => $"first {expected.FirstOrDefault(-1)}"
+            ),
+            _ => new(async _ => $"count {await query.CountAsync()}", () => $"count {expected.Count()}"),
+        };
+    }
+
+    private static Post DrawPost(Random random) =>
+        new(random.Next(Values), [.. Enumerable.Range(0, random.Next(4)).Select(_ => random.Next(Values))]);
+
+    private static Step Write(Action<LoomTransaction> run, Action replay) =>
+        new(
+            t =>
+            {
+                run(t);
+                return Task.FromResult("write");
+            },
+            () =>
+            {
+                replay();
+                return "write";
+            }
+        );
+
+    private Step Put(int key, Post post) => Write(t => t.Put(map, key, post), () => model[key] = post);
+
+    /// <summary>Returns a query, and a lazy sequence of the keys that it finds in the dictionary.</summary>
+    private (LoomQuery<int, Post> Query, IEnumerable<int> Expected) DrawQuery(Random random)
+    {
+        int value = random.Next(Values);
+        int key = random.Next(keys);
+        (LoomQuery<int, Post> query, IEnumerable<int> expected) = random.Next(3) switch
+        {
+            0 => (byTopic.EqualTo(value), Find(value, value + 1, one => [one.Value.Topic])),
+            1 => (byTag.InRange(value, value + 2), Find(value, value + 2, one => one.Value.Tags)),
+            _ => (map.InRange(key, key + 8), Find(key, key + 8, one => [one.Key])),
+        };
+        return random.Next(2) == 0 ? (query, expected) : (query.Descending(), expected.Reverse());
+    }
+
+    private IEnumerable<int> Find(int start, int end, Func<KeyValuePair<int, Post>, int[]> valuesOf) =>
+        from record in model
+        from value in valuesOf(record).Distinct()
+        where value >= start && value < end
+        orderby value
+        select record.Key;
+
+    internal sealed record Post(int Topic, int[] Tags);
+
+    internal sealed record Step(Func<LoomTransaction, Task<string>> Run, Func<string> Replay);
+}

@@ -1,0 +1,73 @@
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>
+/// Goal: the queries of a transaction see exactly its earlier writes (X2, X7). Method: random writes and queries in long
+/// transactions are replayed on a dictionary.
+/// </summary>
+[OnEachStore]
+internal sealed class TransactionModelTests
+{
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, 2 * TestRun.Rounds);
+
+    [TestCaseSource(nameof(Seeds))]
+    public async Task Queries_between_writes_equal_a_model(int seed)
+    {
+        ILoomStore store = SuiteStore.Open();
+        Random random = new(seed);
+        ModelMap map = await ModelMap.FillAsync(store, keys: 30);
+        for (int round = 0; round < 4; round++)
+        {
+            ModelMap.Step[] steps = [.. Enumerable.Range(0, 80).Select(_ => map.Draw(random))];
+            string[] seen = await store.CommitAsync(t => ModelMap.RunAsync(t, steps));
+            Assert.That(seen, Is.EqualTo(ModelMap.Replay(steps)));
+        }
+    }
+
+    [Test]
+    public async Task Later_pages_miss_the_writes_that_other_queries_have_seen_since()
+    {
+        People people = await People.FillAsync(SuiteStore.Open());
+        List<int> paged = [];
+        await people.Store.CommitAsync(async t =>
+        {
+            paged.Clear();
+            Array.ForEach([.. Enumerable.Range(100, 150)], key => t.Put(people.Map, key, new User(null, 1)));
+            string? cursor = null;
+            do
+            {
+                LoomPage<int, User> page = await people.ByAge.All().ToPageAsync(120, cursor);
+                paged.AddRange(page.Items.Select(record => record.Key));
+                t.Put(people.Map, page.Items[0].Key, new User(null, 2));
+                Assert.That(await people.ByAge.EqualTo(2).KeysAsync(), Does.Contain(page.Items[0].Key));
+                cursor = page.NextCursor;
+            } while (cursor is not null);
+        });
+
+        Assert.That(paged, Is.EqualTo([10, 20, 30, 40, 50, .. Enumerable.Range(100, 150)]));
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task A_query_inside_an_update_does_not_hide_that_update_from_later_queries()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out _);
+        People people = await People.FillAsync(store);
+        List<int> found = await store.CommitAsync(async t =>
+        {
+            Task inside = Task.CompletedTask;
+            await t.UpdateAsync(people.Map, 10, user =>
+            {
+                inside = people.ByAge.EqualTo(2).KeysAsync();
+                return user! with { Age = 2 };
+            });
+            await inside;
+            return await people.ByAge.EqualTo(2).KeysAsync();
+        });
+
+        Assert.That(found, Is.EqualTo([10]));
+    }
+}
