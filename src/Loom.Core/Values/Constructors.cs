@@ -16,6 +16,8 @@ internal sealed class Constructors
     /// </summary>
     private readonly ConstructorInfo[] usual;
 
+    private Initializers? initializers;
+
     public Constructors(Type type)
     {
         // The copy constructor of a record runs no initializers.
@@ -50,6 +52,10 @@ internal sealed class Constructors
 
     /// <summary>The constructor whose parameters fit the fields best, or null if none has parameters.</summary>
     public ConstructorInfo? Closest { get; }
+
+    /// <summary>Returns the field initializers of <see cref="Closest"/>, which are compiled at the first call.</summary>
+    [RequiresDynamicCode(StateContract.Reflects)]
+    public Initializers GetInitializers() => initializers ??= new(Closest!);
 
     public static bool Binds(ParameterInfo parameter, string member) =>
         member.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase);
