@@ -13,9 +13,13 @@ namespace Loom.Store.Records;
 /// hides their stored entries, and merges the right ones into each step of the query.
 /// </remarks>
 /// <param name="map">The map.</param>
+/// <param name="index">The index, or null for a count in the order of the keys.</param>
 /// <param name="written">The right entries of those records.</param>
-internal sealed class IndexOverlay(MapIndexes map, WrittenEntries written)
+internal sealed class IndexOverlay(MapIndexes map, IndexLayout? index, WrittenEntries written)
 {
+    /// <summary>Whether some of the records are pending, so that their values do not tell their stored entries.</summary>
+    private bool HasPending { get; init; }
+
     /// <summary>
     /// Computes the right index entries for the records whose stored ones may be outdated: those that
     /// <paramref name="marks"/> names as written without this index, and those that the transaction has written.
@@ -33,7 +37,7 @@ internal sealed class IndexOverlay(MapIndexes map, WrittenEntries written)
         WrittenEntries written = reader.AddOwnWrites(new(map.Keys, index.Id), at);
         if (marks.Count == 0 && written.Unindexed.IsEmpty)
         {
-            return written.IsEmpty ? null : new(map, written);
+            return written.IsEmpty ? null : new(map, index, written);
         }
 
         int markLength = map.Keys.Pending(index.Id, []).Length;
@@ -55,7 +59,18 @@ internal sealed class IndexOverlay(MapIndexes map, WrittenEntries written)
             }
         }
 
-        return new(map, written);
+        return new(map, index, written) { HasPending = true };
+    }
+
+    /// <summary>Returns the number of right entries in a range.</summary>
+    /// <param name="reader">The reader of the query. It has counted the range, which protects the entries in it.</param>
+    /// <param name="query">The first page of the range, at the revision of that count.</param>
+    /// <param name="stored">The number of stored entries in the range.</param>
+    /// <param name="ct">Stops the reading.</param>
+    public async ValueTask<long> CountAsync(Reader reader, RangeQuery query, long stored, CancellationToken ct)
+    {
+        long outdated = stored == 0 ? 0 : await CountOutdatedAsync(reader, query, stored, ct).ConfigureAwait(false);
+        return stored - outdated + written.Added.CountIn(query.Range);
     }
 
     /// <summary>
@@ -97,6 +112,30 @@ internal sealed class IndexOverlay(MapIndexes map, WrittenEntries written)
         }
     }
 
-    private bool IsOutdated(KeyValue entry) =>
-        written.Replaces(KeyRange.Single(map.Keys.Record(MapKeys.IdInEntry(entry.Key.Span, map.IdParts))));
+    /// <summary>
+    /// Counts the outdated entries of a range. It reads the replaced records or the range, whichever has fewer keys.
+    /// </summary>
+    private async ValueTask<long> CountOutdatedAsync(Reader reader, RangeQuery query, long stored, CancellationToken ct)
+    {
+        bool readsRecords = !HasPending && written.Unread.Count < stored;
+        if (
+            readsRecords && await OldEntries.TryReadAsync(reader, index, written, ct).ConfigureAwait(false) is { } known
+        )
+        {
+            reader.Keep(known);
+            return known.Removed.CountIn(query.Range);
+        }
+
+        return await Scan.PairsAsync(reader.Unprotected(), query with { KeysOnly = true }, ct)
+            .LongCountAsync(IsOutdated, ct)
+            .ConfigureAwait(false);
+    }
+
+    private bool IsOutdated(KeyValue entry)
+    {
+        ReadOnlyMemory<byte> record = index is null
+            ? entry.Key
+            : map.Keys.Record(MapKeys.IdInEntry(entry.Key.Span, map.IdParts));
+        return written.Replaces(KeyRange.Single(record));
+    }
 }

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
@@ -34,6 +35,11 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         CancellationToken ct
     )
     {
+        if (index is null && first is { CountOnly: true, Range.IsSingle: false })
+        {
+            return await CountRecordsAsync(reader, map, first, consistency, ct).ConfigureAwait(false);
+        }
+
         if (index is null)
         {
             RangeResult[] records = await Scan.StepAsync(reader, first, [], consistency, ct).ConfigureAwait(false);
@@ -65,6 +71,25 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
 
     private static RangeResult AtRevisionOf(RangeQuery query, RangeResult step) =>
         query.Revision.Number > 0 ? step with { Revision = query.Revision } : step;
+
+    /// <summary>
+    /// Counts the stored records of a range, and leaves the transaction's writes to the overlay. To merge those writes
+    /// itself, the transaction would read every key of the range.
+    /// </summary>
+    private static async ValueTask<IndexView> CountRecordsAsync(
+        Reader reader,
+        MapIndexes map,
+        RangeQuery count,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        RangeResult[] read = await Scan.StepAsync(reader.BeforeOwnWrites(), count, [], consistency, ct)
+            .ConfigureAwait(false);
+        RangeResult stored = AtRevisionOf(count, read[0]);
+        WrittenEntries written = reader.AddOwnWrites(new(map.Keys, null), stored.Revision);
+        return new(stored, written.IsEmpty ? null : new(map, null, written));
+    }
 
     private static async ValueTask<IndexView?> TryOpenAsync(
         Reader reader,

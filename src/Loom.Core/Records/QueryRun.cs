@@ -103,8 +103,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     ) => new QueryRun<TKey, TValue>(selection, expected).OpenAsync(selection.Query(expected + 1), ct);
 
     /// <summary>
-    /// Counts the records of a query. It reads their values only if the query has a filter, and the index entries only
-    /// if some of those are outdated.
+    /// Counts the records of a query. Without a filter, the store counts, and the overlay corrects that number.
     /// </summary>
     public static async ValueTask<long> CountAsync(Selection<TKey, TValue> selection, CancellationToken ct)
     {
@@ -117,22 +116,16 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         using QueryRun<TKey, TValue> run = await new QueryRun<TKey, TValue>(selection, FirstStep)
             .OpenAsync(first, ct)
             .ConfigureAwait(false);
-        if (selection.Filter is null && run.view.Overlay is null)
+        if (selection.Filter is null)
         {
-            return run.view.First.TotalCount;
+            long stored = run.view.First.TotalCount;
+            RangeQuery page = selection.Query(FirstStep) with { Revision = run.Revision };
+            return run.view.Overlay is { } overlay
+                ? await overlay.CountAsync(run.reader, page, stored, ct).ConfigureAwait(false)
+                : stored;
         }
 
         long count = 0;
-        if (selection.Filter is null)
-        {
-            run.rest = selection.Query(FirstStep) with { Revision = run.Revision };
-            while (await run.HasNextAsync(ct).ConfigureAwait(false))
-            {
-                count++;
-                run.next++;
-            }
-        }
-
         while (await run.NextAsync(ct).ConfigureAwait(false) is not null)
         {
             count++;

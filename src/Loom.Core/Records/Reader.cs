@@ -59,6 +59,12 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
 
     /// <summary>
+    /// Returns a copy of this reader whose reads its transaction does not note (<see cref="ReadPosition.IsUnprotected"/>).
+    /// Call it on a reader from <c>Pinned</c>.
+    /// </summary>
+    public Reader Unprotected() => At is null ? this : this with { At = At with { IsUnprotected = true } };
+
+    /// <summary>
     /// Returns the entries of an index after the transaction's uncommitted writes that this reader sees. It adds none
     /// if <paramref name="at"/> is not the transaction's revision. The reader must come from <c>Pinned</c>. Call this
     /// after a read, because a read waits until those writes are known.
@@ -73,6 +79,15 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         lock (run.Gate)
         {
             return run.Writes.EntriesAfter(before, At!.Count);
+        }
+    }
+
+    /// <summary>Lets the later queries of this reader's transaction build on these entries.</summary>
+    public void Keep(WrittenEntries entries)
+    {
+        lock (Transaction!.Gate)
+        {
+            Transaction.Writes.Keep(entries);
         }
     }
 

@@ -15,4 +15,10 @@ internal sealed record ReadPosition(WriteList Writes, int Count, Task Planned)
     /// the disk if necessary.
     /// </summary>
     public bool IsSynchronous { get; init; }
+
+    /// <summary>
+    /// Whether a read of several ranges returns just what the store has at the transaction's revision, and leaves no
+    /// trace in the transaction. Other conditions must protect all that the function learns from it.
+    /// </summary>
+    public bool IsUnprotected { get; init; }
 }

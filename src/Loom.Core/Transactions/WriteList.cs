@@ -28,7 +28,7 @@ internal sealed class WriteList
     private SortedKeys? sorted;
 
     // What the writes mean for each index that was queried, by the map's name and the index's id.
-    private Dictionary<(KeyRange Map, string Index), WrittenEntries>? entries;
+    private Dictionary<(KeyRange Map, string? Index), WrittenEntries>? entries;
 
     public int Count => all.Count;
 
@@ -129,7 +129,7 @@ internal sealed class WriteList
         }
     }
 
-    private static (KeyRange Map, string Index) NameOf(WrittenEntries known) =>
+    private static (KeyRange Map, string? Index) NameOf(WrittenEntries known) =>
         (KeyRange.Single(known.Keys.Name), known.Index);
 
     private static bool IsUnplanned(Operation write) => ReferenceEquals(write, Unplanned);

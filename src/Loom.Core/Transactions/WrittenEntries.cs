@@ -12,8 +12,8 @@ namespace Loom.Store.Transactions;
 /// last value, so each write is looked at once, however many queries follow it.
 /// </remarks>
 /// <param name="Keys">The map.</param>
-/// <param name="Index">The id of the index.</param>
-internal sealed record WrittenEntries(MapKeys Keys, string Index)
+/// <param name="Index">The id of the index. With null, the key of each record is its only entry.</param>
+internal sealed record WrittenEntries(MapKeys Keys, string? Index)
 {
     /// <summary>How many writes of its list this value includes, or -1 if one of them was not known yet.</summary>
     public int Position { get; init; }
@@ -21,11 +21,20 @@ internal sealed record WrittenEntries(MapKeys Keys, string Index)
     /// <summary>The entries that the written records have now.</summary>
     public SortedKeys Added { get; private init; } = SortedKeys.Empty;
 
+    /// <summary>The entries that the written records have in the store, without those of <see cref="Unread"/>.</summary>
+    public SortedKeys Removed { get; private init; } = SortedKeys.Empty;
+
+    /// <summary>The keys of the written records whose entries in the store no count has needed yet.</summary>
+    public ImmutableList<KeyRange> Unread { get; private init; } = [];
+
+    /// <summary>Whether each written record is known by its key, with its new entries.</summary>
+    public bool NamesAllRecords => DeletedRanges.IsEmpty && Unindexed.IsEmpty;
+
     /// <summary>The keys of the records whose last put has no values for this index.</summary>
     public ImmutableHashSet<KeyRange> Unindexed { get; private init; } = [];
 
     /// <summary>Whether no record of the map was written.</summary>
-    public bool IsEmpty => ByRecord.IsEmpty && DeletedRanges.IsEmpty && Unindexed.IsEmpty;
+    public bool IsEmpty => ByRecord.IsEmpty && NamesAllRecords;
 
     private ImmutableDictionary<KeyRange, byte[][]> ByRecord { get; init; } =
         ImmutableDictionary<KeyRange, byte[][]>.Empty;
@@ -47,7 +56,11 @@ internal sealed record WrittenEntries(MapKeys Keys, string Index)
             Added = Added.Except(ByRecord.GetValueOrDefault(record, [])).Union(entries),
             ByRecord = ByRecord.SetItem(record, entries),
             Unindexed = Unindexed.Remove(record),
+            Unread = ByRecord.ContainsKey(record) ? Unread : Unread.Add(record),
         };
+
+    /// <summary>Returns a copy that knows the stored entries of all records of <see cref="Unread"/>.</summary>
+    public WrittenEntries WithRemoved(byte[][] entries) => this with { Removed = Removed.Union(entries), Unread = [] };
 
     /// <summary>Returns the keys of the entries that a record has for its indexed values.</summary>
     public byte[][] EntriesOf(ReadOnlyMemory<byte> record, IndexValues values) =>
@@ -59,6 +72,11 @@ internal sealed record WrittenEntries(MapKeys Keys, string Index)
     private WrittenEntries AfterPut(PutOperation put)
     {
         KeyRange record = KeyRange.Single(put.Key);
+        if (Index is null)
+        {
+            return With(record, [put.Key.ToArray()]);
+        }
+
         if (IndexedValues.Read(put.IndexedValues)?.Indexes.Find(Index) is { } values)
         {
             return With(record, EntriesOf(put.Key, values));

@@ -216,6 +216,7 @@ internal sealed class IndexModelTests
                 {
                     IReadOnlyDictionary<int, T> both = await map.GetManyAsync([key, other]);
                     t.Delete(map, key);
+                    await CompareAsync(map, at: null);
                     t.Delete(map, other);
                     both.ToList().ForEach(one => t.Put(map, key + other - one.Key, one.Value));
 
@@ -281,6 +282,7 @@ internal sealed class IndexModelTests
             IReadOnlyList<LoomRecord<int, T>> all = (await At(map.All()).ToPageAsync(100)).Items;
             string[] emails = [.. all.Select(record => parts(record.Value).Item1).OfType<string>()];
             RequireSame(emails.Distinct().Count(), emails.Length, "unique emails");
+            RequireSame(all.Count, await At(map.All()).CountAsync(), "records");
             foreach (
                 (string name, LoomIndex<string, int, T> index, Func<T, IEnumerable<string?>> select) in map.Indexes
             )
@@ -300,6 +302,11 @@ internal sealed class IndexModelTests
                     name
                 );
                 RequireSame(expected.Length, await At(index.All()).CountAsync(), name);
+                RequireSame(
+                    all.Count(record => select(record.Value).Contains("2")),
+                    await At(index.EqualTo("2")).CountAsync(),
+                    name
+                );
             }
         }
 

@@ -26,6 +26,33 @@ internal sealed class TransactionCostTests : HotKeyFixture
         Assert.That(costs[^10..].Min(), Is.LessThan(2 * costs[100..110].Min()));
     }
 
+    [Test]
+    public async Task A_count_after_a_put_pays_neither_for_its_range_nor_for_earlier_puts([Values] bool usesIndex)
+    {
+        People people = await People.FillAsync(Store);
+        LoomQuery<int, User> query = usesIndex ? people.ByAge.EqualTo(1) : people.Map.All();
+        long small = await LastCountsAsync(puts: 20);
+        await Store.CommitAsync(t =>
+            Array.ForEach([.. Enumerable.Range(100, 1000)], key => t.Put(people.Map, key, new User(null, 1)))
+        );
+
+        Assert.That(await LastCountsAsync(puts: 200), Is.LessThan(2 * small));
+
+        async Task<long> LastCountsAsync(int puts)
+        {
+            long[] costs = new long[puts];
+            await Store.CommitAsync(t =>
+            {
+                for (int key = 0; key < puts; key++)
+                {
+                    t.Put(people.Map, key, new User(null, 1));
+                    costs[key] = BytesOf(() => query.CountAsync().AsTask());
+                }
+            });
+            return costs[^10..].Min();
+        }
+    }
+
     private static long BytesOf(Func<Task> read)
     {
         long before = GC.GetAllocatedBytesForCurrentThread();

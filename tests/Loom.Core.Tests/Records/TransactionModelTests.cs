@@ -51,6 +51,43 @@ internal sealed class TransactionModelTests
     }
 
     [Test]
+    public async Task A_count_after_a_put_runs_again_if_another_record_takes_the_place_of_the_replaced_one()
+    {
+        People people = await People.FillAsync(SuiteStore.Open());
+        List<long> counts = [];
+        await people.Store.CommitAsync(async t =>
+        {
+            t.Put(people.Map, 10, new User(null, 2));
+            counts.Add(await people.ByAge.EqualTo(1).CountAsync());
+            if (counts.Count == 1)
+            {
+                Shop.Outside(() => people.Map.DeleteAsync(10));
+                Shop.Outside(() => people.Map.PutAsync(11, new User(null, 1)));
+            }
+        });
+
+        Assert.That(counts, Is.EqualTo([4, 5]));
+    }
+
+    [Test]
+    public async Task A_count_works_after_a_put_over_a_record_that_cannot_be_read()
+    {
+        People people = await People.FillAsync(SuiteStore.Open());
+        string id = people.Map.Layout.IdOf(10);
+        PutOperation put = (PutOperation)
+            people.Map.Layout.WriteOf(id, people.Map.Layout.Prepare(id, new User(null, 1)), null);
+        await people.Store.PutAsync(put with { Value = """{"Email":null,"Age":1,"Notes":[]}"""u8.ToArray() });
+
+        long count = await people.Store.CommitAsync(async t =>
+        {
+            t.Put(people.Map, 10, new User(null, 2));
+            return await people.ByAge.EqualTo(1).CountAsync();
+        });
+
+        Assert.That(count, Is.EqualTo(4));
+    }
+
+    [Test]
     [Needs(Need.OwnStore)]
     public async Task A_query_inside_an_update_does_not_hide_that_update_from_later_queries()
     {

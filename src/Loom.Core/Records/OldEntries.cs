@@ -1,0 +1,60 @@
+using Loom.Store.Transactions;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Finds the stored index entries that uncommitted writes will remove, by reading the records that they replace. A count
+/// needs those entries, and can then be corrected without reading its whole range.
+/// </summary>
+internal static class OldEntries
+{
+    private const int RecordsInRequest = 100;
+
+    /// <summary>Reads the old records whose entries <paramref name="written"/> does not know yet.</summary>
+    /// <param name="reader">The reader of the transaction. These reads add no condition to it.</param>
+    /// <param name="index">The index, or null for the order of the keys.</param>
+    /// <param name="written">The entries of the writes.</param>
+    /// <param name="ct">Stops the reading.</param>
+    /// <returns>The same entries with all of <see cref="WrittenEntries.Removed"/>, or null if the old records cannot tell
+    /// them.</returns>
+    public static async ValueTask<WrittenEntries?> TryReadAsync(
+        Reader reader,
+        IndexLayout? index,
+        WrittenEntries written,
+        CancellationToken ct
+    )
+    {
+        if (!written.NamesAllRecords)
+        {
+            return null;
+        }
+
+        List<byte[]> removed = [];
+        try
+        {
+            foreach (KeyRange[] some in written.Unread.Chunk(RecordsInRequest))
+            {
+                RangeQuery[] queries = Array.ConvertAll(some, key => new RangeQuery(key) { KeysOnly = index is null });
+                RangeResult[] read = await reader
+                    .Unprotected()
+                    .RangesAsync(queries, ReadConsistency.Local, ct)
+                    .ConfigureAwait(false);
+                removed.AddRange(read.SelectMany(one => one.KeyValues).SelectMany(EntriesOf));
+            }
+        }
+        catch (LoomException error) when (IsUnreadable(error))
+        {
+            // A put may replace a record that its caller cannot read, so that must not fail a count behind the put.
+            return null;
+        }
+
+        return written.WithRemoved([.. removed]);
+
+        byte[][] EntriesOf(KeyValue record) =>
+            index is null ? [record.Key.ToArray()] : written.EntriesOf(record.Key, index.ValuesOf(record));
+    }
+
+    private static bool IsUnreadable(LoomException error) =>
+        IndexLayout.HasNoValues(error)
+        || error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.Corruption or LoomErrorCode.PermissionDenied;
+}
