@@ -82,6 +82,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// </summary>
     public bool FollowsOthers => earlier is not null;
 
+    /// <summary>The writes of the earlier transactions of the commit group, or null if there are none.</summary>
+    public EarlierWrites? Earlier => earlier;
+
     /// <summary>
     /// Whether the transaction's function has tried to read. If so, what it did may be based on stale data from this
     /// replica.
@@ -399,6 +402,36 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     public void Repeat() => MustRepeat = true;
 
     /// <summary>
+    /// Notes that the function must run again as the first of a later commit group, and returns the error that ends this
+    /// run.
+    /// </summary>
+    public Exception LeaveGroup()
+    {
+        Repeat();
+        return TransactionErrors.NeedsEarlierCommit();
+    }
+
+    /// <summary>Adds a condition on the state that the earlier transactions of the commit group will leave.</summary>
+    public void Expect(Compare condition)
+    {
+        lock (Gate)
+        {
+            ThrowIfEnded();
+            if (!Set.TryExpect(condition))
+            {
+                throw LeaveGroup();
+            }
+        }
+    }
+
+    /// <summary>Waits until the writes before a position are known, and throws if a write has failed.</summary>
+    public async ValueTask WaitForWritesAsync(ReadPosition at)
+    {
+        await at.Planned.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        failedWrite?.Throw();
+    }
+
+    /// <summary>
     /// Adds the conditions that make the commit fail if the range <paramref name="seen"/> changes, and caches the
     /// values that were read if <paramref name="remembers"/> is set.
     /// </summary>
@@ -455,12 +488,19 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// written what one of the queries reads. The store does not have those writes yet, so it would return a wrong
     /// result.
     /// </summary>
-    private void RequireUnaffected(RangeQuery[] queries)
+    private void RequireUnaffected(RangeQuery[] queries, ReadPosition at)
     {
-        if (earlier is not null && queries.Any(query => earlier.Affects(query.Range)))
+        if (earlier is null || at.IsUnprotected)
         {
-            Repeat();
-            throw TransactionErrors.NeedsEarlierCommit();
+            return;
+        }
+
+        foreach (RangeQuery query in queries)
+        {
+            if (at.Earlier?.Explains(query.Range) != true && earlier.Affects(query.Range))
+            {
+                throw LeaveGroup();
+            }
         }
     }
 
@@ -479,12 +519,6 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             hasEnded |= planned.IsCompleted;
             return hasEnded ? null : planned;
         }
-    }
-
-    private async ValueTask WaitForWritesAsync(ReadPosition at)
-    {
-        await at.Planned.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        failedWrite?.Throw();
     }
 
     private async ValueTask<T> FillAsync<T>(
@@ -545,12 +579,20 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         results ??= await FetchPinnedAsync(source, fetches, at).ConfigureAwait(false);
         for (int i = 0; i < results.Length; i++)
         {
-            Protect(
-                merges[i].Seen(results[i]),
-                results[i].KeyValues,
-                merges[i].CountSeen(results[i]),
-                remembers: source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly
-            );
+            if (queries[i].CountOnly && at.Earlier is { ChangesRange: true } changed)
+            {
+                Expect(changed.CountCondition(merges[i].CountSeen(results[i])));
+            }
+            else
+            {
+                Protect(
+                    merges[i].Seen(results[i]),
+                    results[i].KeyValues,
+                    merges[i].CountSeen(results[i]),
+                    remembers: source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly
+                );
+            }
+
             results[i] = merges[i].ResultOf(results[i], Revision);
         }
 
@@ -571,7 +613,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// </summary>
     private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
-        RequireUnaffected(queries);
+        RequireUnaffected(queries, at);
         try
         {
             while (true)

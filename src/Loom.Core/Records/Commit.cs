@@ -55,7 +55,7 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
 
         foreach (Compare read in reads.Set.Conditions)
         {
-            if (read.Target == CompareTarget.Mod && (includesAllReads || ChangesRange(written, read.Range)))
+            if (reads.Set.IsFirstOfRead(read) && (includesAllReads || ChangesRange(written, read.Range)))
             {
                 keys.Add(read.Range);
             }

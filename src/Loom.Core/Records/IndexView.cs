@@ -35,7 +35,7 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         CancellationToken ct
     )
     {
-        if (index is null && first is { CountOnly: true, Range.IsSingle: false })
+        if (index is null && CountsRange(first))
         {
             return await CountRecordsAsync(reader, map, first, consistency, ct).ConfigureAwait(false);
         }
@@ -68,6 +68,9 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             }
         }
     }
+
+    /// <summary>Returns whether a transaction lets the store answer this query with a number alone.</summary>
+    public static bool CountsRange(RangeQuery query) => query is { CountOnly: true, Range.IsSingle: false };
 
     private static RangeResult AtRevisionOf(RangeQuery query, RangeResult step) =>
         query.Revision.Number > 0 ? step with { Revision = query.Revision } : step;
@@ -114,6 +117,12 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         RangeResult[] read = await Scan.StepAsync(reader, first, [built, pending], consistency, ct)
             .ConfigureAwait(false);
         RangeResult step = AtRevisionOf(first, read[0]);
+
+        // The entries of the earlier transactions rest on the old records, which a pending mark says are not indexed.
+        if (read[2].KeyValues.Count > 0 && reader.At is { Earlier.Written.IsEmpty: false })
+        {
+            throw reader.Transaction!.LeaveGroup();
+        }
 
         // A map that was never written has no definitions yet, and needs none.
         bool serves =

@@ -54,7 +54,8 @@ internal static class OldEntries
             index is null ? [record.Key.ToArray()] : written.EntriesOf(record.Key, index.ValuesOf(record));
     }
 
-    private static bool IsUnreadable(LoomException error) =>
+    /// <summary>Returns whether an error means that this caller cannot learn the entries of an old record.</summary>
+    public static bool IsUnreadable(LoomException error) =>
         IndexLayout.HasNoValues(error)
         || error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.Corruption or LoomErrorCode.PermissionDenied;
 }

@@ -33,8 +33,8 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
     private readonly Selection<TKey, TValue> selection;
     private readonly int expected;
-    private readonly Reader reader;
     private readonly Activity? activity;
+    private Reader reader;
     private IndexView view = null!;
     private long recordsRead;
 
@@ -183,6 +183,9 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     {
         try
         {
+            reader = await GroupQuery
+                .PrepareAsync(reader, Map.Indexes, selection.Index, first, ct)
+                .ConfigureAwait(false);
             view = await IndexView
                 .OpenAsync(reader, Map.Indexes, selection.Index, first, selection.FirstStepConsistency, ct)
                 .ConfigureAwait(false);

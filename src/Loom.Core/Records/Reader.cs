@@ -65,9 +65,9 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     public Reader Unprotected() => At is null ? this : this with { At = At with { IsUnprotected = true } };
 
     /// <summary>
-    /// Returns the entries of an index after the transaction's uncommitted writes that this reader sees. It adds none
-    /// if <paramref name="at"/> is not the transaction's revision. The reader must come from <c>Pinned</c>. Call this
-    /// after a read, because a read waits until those writes are known.
+    /// Returns the entries of an index after the uncommitted writes that this reader sees: those of its commit group, and
+    /// its transaction's own. It adds none if <paramref name="at"/> is not the transaction's revision. The reader must
+    /// come from <c>Pinned</c>. Call this after a read, because a read waits until those writes are known.
     /// </summary>
     public WrittenEntries AddOwnWrites(WrittenEntries before, Revision at)
     {
@@ -78,7 +78,7 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
 
         lock (run.Gate)
         {
-            return run.Writes.EntriesAfter(before, At!.Count);
+            return run.Writes.EntriesAfter(At!.Earlier?.Written ?? before, At.Count);
         }
     }
 

@@ -7,8 +7,8 @@ namespace Loom.Store.Transactions;
 /// read those values before the store has them (rule X4).
 /// </summary>
 /// <remarks>
-/// It knows the new value of a key, but not the key's new revision, and not what the store will derive from the write,
-/// such as index entries. A function that needs more than values must wait for the next group.
+/// It knows the new value of a key and the new index entries of a record, but no new revision. A function that needs a
+/// revision must wait for the next group.
 /// </remarks>
 internal sealed class EarlierWrites
 {
@@ -17,6 +17,12 @@ internal sealed class EarlierWrites
 
     private readonly HashSet<KeyRange> writtenKeys = [];
     private readonly List<KeyRange> writtenRanges = [];
+
+    // The writes from which index entries can be computed, and the keys of all others. They have a lock, because a query
+    // that its function has not awaited may still use them while the group goes on.
+    private readonly Lock gate = new();
+    private readonly WriteList plainWrites = new();
+    private readonly List<KeyRange> otherWrites = [];
 
     /// <summary>
     /// The revision at which all transactions of the commit group read the store. It is 0 until one has read.
@@ -46,7 +52,36 @@ internal sealed class EarlierWrites
             Bytes += condition.Range.Start.Length + condition.Range.End.Length;
         }
 
-        Add(transaction.Success, read);
+        lock (gate)
+        {
+            Add(transaction.Success, read);
+        }
+    }
+
+    /// <summary>Returns the entries that the writes of the group will make in an index.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="index">The id of the index, or null for the order of the keys.</param>
+    /// <param name="revision">The revision at which the caller would read the old records.</param>
+    /// <returns>The entries, or null if only the store can know them, or the group has no revision yet.</returns>
+    public WrittenEntries? TryGetEntries(MapKeys map, string? index, long revision)
+    {
+        // The states of the indexes, their entries and the records lie in this order.
+        KeyRange whole = new(map.IndexStates.Start, map.Records.End);
+        lock (gate)
+        {
+            bool isKnown =
+                revision != 0 && revision == Revision && !otherWrites.Exists(written => written.Overlaps(whole));
+            return isKnown ? plainWrites.EntriesAfter(new(map, index), plainWrites.Count) : null;
+        }
+    }
+
+    /// <summary>Lets the later transactions of the group build on these entries, so that each old record is read once.</summary>
+    public void Keep(WrittenEntries entries)
+    {
+        lock (gate)
+        {
+            plainWrites.Keep(entries);
+        }
     }
 
     /// <summary>
@@ -77,9 +112,11 @@ internal sealed class EarlierWrites
                     Bytes += put.Value.Length + put.IndexedValues.Length;
                     KeyRange key = KeyRange.Single(put.Key);
                     Note(key, PairOf(put), read.Contains(key));
+                    NoteForIndexes(key, put);
                     break;
                 case DeleteOperation { Range.IsSingle: true } delete:
                     Note(delete.Range, null, read.Contains(delete.Range));
+                    NoteForIndexes(delete.Range, delete);
                     break;
                 case NestedOperation { Transaction: { Compares: [] } nested }:
                     Add(nested.Success, read);
@@ -107,12 +144,26 @@ internal sealed class EarlierWrites
         }
     }
 
+    private void NoteForIndexes(KeyRange key, Operation write)
+    {
+        MapPart part = MapKeys.PartOf(key.Start.Span, out _);
+        if (part == MapPart.Record)
+        {
+            plainWrites.Add(write);
+        }
+        else if (part != MapPart.None)
+        {
+            otherWrites.Add(key);
+        }
+    }
+
     /// <summary>
     /// Records a write whose result only the store can know, and forgets the values that it may change.
     /// </summary>
     private void NoteUnknown(KeyRange written)
     {
         Bytes += written.Start.Length + written.End.Length;
+        otherWrites.Add(written);
         if (written.IsSingle)
         {
             writtenKeys.Add(written);

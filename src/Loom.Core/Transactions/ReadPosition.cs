@@ -21,4 +21,7 @@ internal sealed record ReadPosition(WriteList Writes, int Count, Task Planned)
     /// trace in the transaction. Other conditions must protect all that the function learns from it.
     /// </summary>
     public bool IsUnprotected { get; init; }
+
+    /// <summary>For the reads of a query in a commit group, what the earlier transactions do to its entries. Otherwise null.</summary>
+    public EarlierEntries? Earlier { get; init; }
 }

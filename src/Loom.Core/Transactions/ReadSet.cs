@@ -19,6 +19,12 @@ internal sealed class ReadSet
     /// </summary>
     public const int MaxConditions = 10_000;
 
+    /// <summary>
+    /// The maximum number of further conditions that a transaction needs only behind others of its commit group. With
+    /// more, it waits for the next group.
+    /// </summary>
+    public const int MaxExpected = 100;
+
     /// <summary>The maximum size of the cached values. Further values are read again when they are needed.</summary>
     private const int MaxKeptBytes = 8 << 20;
 
@@ -30,10 +36,11 @@ internal sealed class ReadSet
     private Dictionary<KeyRange, KeyValue>? kept;
     private HashSet<KeyRange>? leased;
     private List<KeyRange>? covering;
+    private HashSet<Compare>? expected;
     private long keptBytes;
 
-    /// <summary>The number of conditions with which the commit checks the transaction's reads.</summary>
-    public int Count => conditions.Count;
+    /// <summary>The number of conditions that count towards <see cref="MaxConditions"/>.</summary>
+    public int Count => conditions.Count - (expected?.Count ?? 0);
 
     public List<Compare> Conditions => conditions;
 
@@ -128,6 +135,27 @@ internal sealed class ReadSet
             Known().TryAdd(KeyRange.Single(pair.Key.ToArray()), pair.ModRevision.Number);
         }
     }
+
+    /// <summary>
+    /// Adds a condition without noting its keys as read, so that a later put of such a key does not become an update.
+    /// </summary>
+    /// <returns>False if there are more than <see cref="MaxExpected"/> of these.</returns>
+    public bool TryExpect(Compare condition)
+    {
+        // The table is built from the conditions, so it must exist before this one does.
+        _ = Known();
+        expected ??= [];
+        if (expected.Add(condition))
+        {
+            conditions.Add(condition);
+        }
+
+        return expected.Count <= MaxExpected;
+    }
+
+    /// <summary>Returns whether a condition is the first or only one of its read, so that each read is named once.</summary>
+    public bool IsFirstOfRead(Compare condition) =>
+        condition.Target == CompareTarget.Mod || expected?.Contains(condition) == true;
 
     /// <summary>
     /// Notes that conditions protect this whole range, so a key inside it needs no condition of its own from now on.

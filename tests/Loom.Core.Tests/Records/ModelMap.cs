@@ -66,6 +66,15 @@ internal sealed class ModelMap
         };
     }
 
+    /// <summary>Returns a random put, also as the operation that another process would send.</summary>
+    public (Step Step, PutOperation Sent) DrawPut(Random random)
+    {
+        int key = random.Next(keys);
+        Post post = DrawPost(random);
+        string id = map.Layout.IdOf(key);
+        return (Put(key, post), (PutOperation)map.Layout.WriteOf(id, map.Layout.Prepare(id, post), null));
+    }
+
     private static Post DrawPost(Random random) =>
         new(random.Next(Values), [.. Enumerable.Range(0, random.Next(4)).Select(_ => random.Next(Values))]);
 

@@ -27,6 +27,37 @@ internal sealed class TransactionModelTests
         }
     }
 
+    [TestCaseSource(nameof(Seeds))]
+    public async Task Concurrent_transactions_equal_a_model_in_the_order_of_their_revisions(int seed)
+    {
+        ILoomStore store = SuiteStore.Open();
+        Random random = new(seed);
+        ModelMap map = await ModelMap.FillAsync(store, keys: 12);
+        ModelMap.Step[][] calls =
+        [
+            .. Enumerable
+                .Range(0, 20)
+                .Select(_ => new[] { map.Draw(random), map.DrawPut(random).Step, map.Draw(random) }),
+        ];
+        string[][] seen = new string[calls.Length][];
+
+        Revision[] revisions = await Task.WhenAll(
+            calls.Select(
+                (steps, call) =>
+                    store.CommitAsync(async t =>
+                    {
+                        seen[call] = await ModelMap.RunAsync(t, steps);
+                        t.Put("last", call);
+                    })
+            )
+        );
+
+        foreach (int call in Enumerable.Range(0, calls.Length).OrderBy(call => revisions[call].Number))
+        {
+            Assert.That(seen[call], Is.EqualTo(ModelMap.Replay(calls[call])));
+        }
+    }
+
     [Test]
     public async Task Later_pages_miss_the_writes_that_other_queries_have_seen_since()
     {
