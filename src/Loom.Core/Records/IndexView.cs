@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
@@ -34,6 +35,11 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         CancellationToken ct
     )
     {
+        if (index is null && CountsRange(first))
+        {
+            return await CountRecordsAsync(reader, map, first, consistency, ct).ConfigureAwait(false);
+        }
+
         if (index is null)
         {
             RangeResult[] records = await Scan.StepAsync(reader, first, [], consistency, ct).ConfigureAwait(false);
@@ -62,8 +68,30 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         }
     }
 
+    /// <summary>Returns whether a transaction lets the store answer this query with a number alone.</summary>
+    public static bool CountsRange(RangeQuery query) => query is { CountOnly: true, Range.IsSingle: false };
+
     private static RangeResult AtRevisionOf(RangeQuery query, RangeResult step) =>
         query.Revision.Number > 0 ? step with { Revision = query.Revision } : step;
+
+    /// <summary>
+    /// Counts the stored records of a range, and leaves the transaction's writes to the overlay. To merge those writes
+    /// itself, the transaction would read every key of the range.
+    /// </summary>
+    private static async ValueTask<IndexView> CountRecordsAsync(
+        Reader reader,
+        MapIndexes map,
+        RangeQuery count,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        RangeResult[] read = await Scan.StepAsync(reader.BeforeOwnWrites(), count, [], consistency, ct)
+            .ConfigureAwait(false);
+        RangeResult stored = AtRevisionOf(count, read[0]);
+        WrittenEntries written = reader.AddOwnWrites(new(map.Keys, null), stored.Revision);
+        return new(stored, written.IsEmpty ? null : new(map, null, written));
+    }
 
     private static async ValueTask<IndexView?> TryOpenAsync(
         Reader reader,
@@ -89,6 +117,12 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             .ConfigureAwait(false);
         RangeResult step = AtRevisionOf(first, read[0]);
 
+        // The entries of the earlier transactions rest on the old records, which a pending mark says are not indexed.
+        if (read[2].KeyValues.Count > 0 && reader.At is { Earlier.Written.IsEmpty: false })
+        {
+            throw reader.Transaction!.LeaveGroup();
+        }
+
         // A map that was never written has no definitions yet, and needs none.
         bool serves =
             read[1].KeyValues.Count > 0 || await IsEmptyAsync(reader, map, step.Revision, ct).ConfigureAwait(false);
@@ -97,11 +131,10 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             return null;
         }
 
-        IndexOverlay overlay = new(map.Keys, index, map.IdParts, first);
-        return new(
-            step,
-            await overlay.ReadAsync(reader, read[2].KeyValues, step.Revision, ct).ConfigureAwait(false) ? overlay : null
-        );
+        IndexOverlay? overlay = await IndexOverlay
+            .ReadAsync(reader, map, index, read[2].KeyValues, step.Revision, ct)
+            .ConfigureAwait(false);
+        return new(step, overlay);
     }
 
     private static async ValueTask<bool> IsEmptyAsync(Reader reader, MapIndexes map, Revision at, CancellationToken ct)

@@ -31,14 +31,17 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
     private readonly Selection<TKey, TValue> selection;
     private readonly int expected;
-    private readonly Reader reader;
     private readonly Activity? activity;
+    private Reader reader;
     private IndexView view = null!;
     private long recordsRead;
 
     // The records or entries of the present step, and how many of them are done.
     private IReadOnlyList<KeyValue> pairs = [];
     private int next;
+
+    // With an overlay, the further parts of the present step, to which it may have added any number of entries.
+    private IEnumerator<KeyValue[]>? corrected;
 
     // The query of the next step, or null after the last one.
     private RangeQuery? rest;
@@ -98,8 +101,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     ) => new QueryRun<TKey, TValue>(selection, expected).OpenAsync(selection.Query(expected + 1), ct);
 
     /// <summary>
-    /// Counts the records of a query. It reads their values only if the query has a filter, and the index entries only
-    /// if some of those are outdated.
+    /// Counts the records of a query. Without a filter, the store counts, and the overlay corrects that number.
     /// </summary>
     public static async ValueTask<long> CountAsync(Selection<TKey, TValue> selection, CancellationToken ct)
     {
@@ -112,22 +114,16 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         using QueryRun<TKey, TValue> run = await new QueryRun<TKey, TValue>(selection, FirstStep)
             .OpenAsync(first, ct)
             .ConfigureAwait(false);
-        if (selection.Filter is null && run.view.Overlay is null)
+        if (selection.Filter is null)
         {
-            return run.view.First.TotalCount;
+            long stored = run.view.First.TotalCount;
+            RangeQuery page = selection.Query(FirstStep) with { Revision = run.Revision };
+            return run.view.Overlay is { } overlay
+                ? await overlay.CountAsync(run.reader, page, stored, ct).ConfigureAwait(false)
+                : stored;
         }
 
         long count = 0;
-        if (selection.Filter is null)
-        {
-            run.rest = selection.Query(FirstStep) with { Revision = run.Revision };
-            while (await run.HasNextAsync(ct).ConfigureAwait(false))
-            {
-                count++;
-                run.next++;
-            }
-        }
-
         while (await run.NextAsync(ct).ConfigureAwait(false) is not null)
         {
             count++;
@@ -142,7 +138,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// </summary>
     public async ValueTask<bool> HasNextAsync(CancellationToken ct)
     {
-        while (next == pairs.Count && rest is { } query)
+        while (next == pairs.Count && !TryEnterCorrected() && rest is { } query)
         {
             Enter(query, (await Scan.StepAsync(reader, query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0]);
         }
@@ -178,6 +174,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
     public void Dispose()
     {
+        corrected?.Dispose();
         activity?.SetTag("loom.records_read", recordsRead);
         activity?.Dispose();
     }
@@ -186,6 +183,9 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     {
         try
         {
+            reader = await GroupQuery
+                .PrepareAsync(reader, Map.Indexes, selection.Index, first, ct)
+                .ConfigureAwait(false);
             view = await IndexView
                 .OpenAsync(reader, Map.Indexes, selection.Index, first, selection.FirstStepConsistency, ct)
                 .ConfigureAwait(false);
@@ -210,9 +210,23 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// </summary>
     private void Enter(RangeQuery query, RangeResult step)
     {
-        pairs = view.Overlay?.Correct(step) ?? step.KeyValues;
+        corrected = view.Overlay?.Correct(query, step).Chunk(RecordsInRequest).GetEnumerator();
+        pairs = corrected is null ? step.KeyValues : [];
         next = 0;
         rest = Scan.After(query, step);
+    }
+
+    /// <summary>Goes on to the next part of a page that the overlay corrects, and returns whether there is one.</summary>
+    private bool TryEnterCorrected()
+    {
+        if (corrected is null || !corrected.MoveNext())
+        {
+            return false;
+        }
+
+        pairs = corrected.Current;
+        next = 0;
+        return true;
     }
 
     /// <summary>Reads the records that the next index entries point to, in one batch.</summary>

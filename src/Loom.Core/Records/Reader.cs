@@ -59,20 +59,35 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
 
     /// <summary>
-    /// Returns the transaction's uncommitted writes to a range that this reader sees, or none if <paramref name="at"/>
-    /// is not the transaction's revision. The reader must come from <c>Pinned</c>. Call this after a read, because a
-    /// read waits until those writes are known.
+    /// Returns a copy of this reader whose reads its transaction does not note (<see cref="ReadPosition.IsUnprotected"/>).
+    /// Call it on a reader from <c>Pinned</c>.
     /// </summary>
-    public Operation[] OwnWritesAt(KeyRange range, Revision at)
+    public Reader Unprotected() => At is null ? this : this with { At = At with { IsUnprotected = true } };
+
+    /// <summary>
+    /// Returns the entries of an index after the uncommitted writes that this reader sees: those of its commit group, and
+    /// its transaction's own. It adds none if <paramref name="at"/> is not the transaction's revision. The reader must
+    /// come from <c>Pinned</c>. Call this after a read, because a read waits until those writes are known.
+    /// </summary>
+    public WrittenEntries AddOwnWrites(WrittenEntries before, Revision at)
     {
         if (Transaction is not { } run || at.Number != run.Revision)
         {
-            return [];
+            return before;
         }
 
         lock (run.Gate)
         {
-            return OwnWrites.Within(range, At!);
+            return run.Writes.EntriesAfter(At!.Earlier?.Written ?? before, At.Count);
+        }
+    }
+
+    /// <summary>Lets the later queries of this reader's transaction build on these entries.</summary>
+    public void Keep(WrittenEntries entries)
+    {
+        lock (Transaction!.Gate)
+        {
+            Transaction.Writes.Keep(entries);
         }
     }
 
