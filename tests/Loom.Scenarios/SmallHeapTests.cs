@@ -167,10 +167,11 @@ internal sealed class SmallHeapTests
         await using LoomClient costly = Probes.ClientOf(cluster.Members[0]);
         await using LoomClient other = Probes.ClientOf(cluster.Members[0]);
         MapKeys wide = new("wide");
+        await costly.TransactAsync(
+            new Transaction([], [.. Enumerable.Range(0, 64).Select(i => RawIndexes.OfTags("wide", $"x{i}"))], [])
+        );
         IEnumerable<byte[]> keys = Enumerable.Range(0, 250_000).Select(i => Encoding.UTF8.GetBytes($"k/{i}"));
-        foreach (
-            byte[][] part in keys.Concat(Enumerable.Range(0, 2000).Select(i => wide.Definition($"x{i}"))).Chunk(5000)
-        )
+        foreach (byte[][] part in keys.Chunk(5000))
         {
             await costly.TransactAsync(
                 new Transaction([], [.. part.Select(key => new PutOperation(key, default))], [])
@@ -216,10 +217,7 @@ internal sealed class SmallHeapTests
         Assert.That(revert.Output + revert.Error, Does.Contain("250000"));
 
         Operation LongRecord(int id) =>
-            new PutOperation(wide.Record(Encoding.UTF8.GetBytes($"{id}".PadRight(60_000, 'x'))), default)
-            {
-                IndexedValues = IndexedValues.Correction,
-            };
+            RawIndexes.Tagged(wide.Record(Encoding.UTF8.GetBytes($"{id}".PadRight(60_000, 'x'))), tags: 30);
 
         async Task SendAsync(Transaction request)
         {

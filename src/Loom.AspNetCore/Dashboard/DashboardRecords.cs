@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Records;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom.AspNetCore.Dashboard;

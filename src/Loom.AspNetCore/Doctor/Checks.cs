@@ -445,17 +445,17 @@ internal static class Checks
         "Read why the last build failed: loom map indexes MAP. Start the version of the application that has the index, and it builds the index. If no application needs the index any more, run: loom map drop-index MAP INDEX."
     );
 
-    public static readonly Check RecordsPending = Add(
-        "records-pending",
-        "Records are not indexed yet",
-        "An operator or another version of the application has written these records, and only an application that has the index can index them. Until then its queries are slower, and a search from the command line is incomplete. It is a note for the first ten minutes in which the doctor sees it, if an application runs that has declared the map.",
-        "List the records: loom map indexes MAP. Start the version of the application that has the index. If it runs, look in its log for a record that it cannot read, and correct that record with loom map put. If no application needs the index any more, run: loom map drop-index MAP INDEX."
+    public static readonly Check IndexUnused = Add(
+        "index-unused",
+        "No running application uses an index",
+        "Applications that have declared the map are running, and none of them has this index. It still takes memory, slows each write, and refuses duplicates if it is unique. Loom does not drop it, because a script or a stopped service may need it.",
+        "If nothing needs the index any more, call RemoveIndex in the map's constructor, or run: loom map drop-index MAP INDEX."
     );
 
     public static readonly Check IndexDuplicates = Add(
         "index-duplicates",
         "Records share a value of a unique index",
-        "They were written before the index existed, or by a correction or an import, for which the node cannot check uniqueness. A query for that value returns all of them.",
+        "They were written before the index was built, or they lack the indexed member and share its default. A query for that value returns all of them.",
         "List the records: loom map indexes MAP. Keep one record for each value, and change the others with loom map put, or delete them with loom map del."
     );
 

@@ -4,8 +4,8 @@ using Loom.AspNetCore.Records;
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>
-/// The doctor's rules for the indexes of maps. They report an index that is not built, has records that are not indexed
-/// yet, or has duplicates, on the replica of the member that the doctor has asked.
+/// The doctor's rules for the indexes of maps. They report an index that is not built, is unused,
+/// or has duplicates, on the replica of the member that the doctor has asked.
 /// </summary>
 internal static class IndexRules
 {
@@ -28,10 +28,9 @@ internal static class IndexRules
         {
             yield return WaitsForApplication(Checks.IndexNotBuilt, index, $"{subject} is not built.");
         }
-        else if (index.Pending > 0)
+        else if (index.IsUnused)
         {
-            string records = Words.Count(index.Pending, "pending record");
-            yield return WaitsForApplication(Checks.RecordsPending, index, $"{subject} has {records}.");
+            yield return Checks.IndexUnused.Note($"{subject} is declared by no running process.");
         }
 
         if (index.HasDuplicates)
@@ -41,7 +40,7 @@ internal static class IndexRules
     }
 
     /// <summary>
-    /// Returns the doctor's finding for an index that waits for the application to build or update it. It is a note for
+    /// Returns the doctor's finding for an index that waits for the application to build it. It is a note for
     /// the first ten minutes if a process runs that has declared the map, and otherwise a warning.
     /// </summary>
     private static Finding WaitsForApplication(Check check, IndexReport index, string seen) =>

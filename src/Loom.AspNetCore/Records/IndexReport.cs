@@ -22,18 +22,16 @@ internal sealed record IndexReport
 
     public bool HasDuplicates { get; set; }
 
-    /// <summary>How many records the application has not indexed yet.</summary>
-    public long Pending { get; set; }
+    /// <summary>True if running processes have declared the map, and none of them has this index.</summary>
+    public bool IsUnused { get; set; }
 
     /// <summary>
-    /// True if a running process of the application has declared the map. That process builds the index by itself, and
-    /// indexes the records that are not indexed yet.
+    /// True if a running process of the application has declared the map. That process builds the index by itself.
     /// </summary>
     public bool HasProcess { get; set; }
 
     /// <summary>
-    /// How many seconds ago this member first saw that the index is not built, or first saw the first of the records
-    /// that still wait to be indexed.
+    /// How many seconds ago this member first saw that the index is not built.
     /// </summary>
     public double UnchangedSeconds { get; set; }
 }

@@ -8,7 +8,7 @@ namespace Loom.AspNetCore.Records;
 /// The result of looking for indexes that need attention on one replica. The search needs no quorum, and its work is
 /// bounded.
 /// </summary>
-/// <param name="Indexes">The indexes that are not built, or have pending records or duplicates.</param>
+/// <param name="Indexes">The indexes that are not built, are unused, or have duplicates.</param>
 /// <param name="IsComplete">False if the store has too many keys or maps to look at all of them.</param>
 internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsComplete)
 {
@@ -49,20 +49,24 @@ internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsCo
         foreach (MapState map in maps)
         {
             string name = KeyText.Of(map.Keys.Name);
-            foreach (IndexStatus index in map.Indexes.Where(NeedsAttention))
+            foreach (
+                StoredIndex index in map.Indexes.Where(one =>
+                    !one.IsBuilt || one.Duplicates is not null || map.IsUnused(one)
+                )
+            )
             {
-                Fault fault = new(name, index.Stored.Id, CauseOf(index));
+                Fault fault = new(name, index.Id, index.Created);
                 now[fault] = before.GetValueOrDefault(fault, time.GetTimestamp());
                 reports.Add(
                     new IndexReport
                     {
                         Map = name,
-                        Name = index.Stored.Name,
-                        IsBuilt = index.Stored.IsBuilt,
-                        HasBuildFailed = index.Stored.Problem is not null,
-                        HasDuplicates = index.Stored.Duplicates is not null,
-                        Pending = index.Pending.TotalCount,
-                        HasProcess = map.Processes > 0,
+                        Name = index.Name,
+                        IsBuilt = index.IsBuilt,
+                        HasBuildFailed = index.Problem is not null,
+                        HasDuplicates = index.Duplicates is not null,
+                        IsUnused = map.IsUnused(index),
+                        HasProcess = map.Processes.Count > 0,
                         UnchangedSeconds = time.GetElapsedTime(now[fault]).TotalSeconds,
                     }
                 );
@@ -73,20 +77,12 @@ internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsCo
         return reports;
     }
 
-    private static bool NeedsAttention(IndexStatus index) =>
-        index is not { Stored: { IsBuilt: true, Duplicates: null }, Pending.TotalCount: 0 };
-
-    private static Revision CauseOf(IndexStatus index) =>
-        index is { Stored.IsBuilt: true, Pending.KeyValues: [var mark, ..] }
-            ? mark.CreateRevision
-            : index.Stored.Created;
-
     /// <summary>
-    /// Identifies one fault of an index (it is not built, or a record waits to be indexed), so that a later examination
+    /// Identifies one fault of an index, so that a later examination
     /// can tell that it is still the same fault.
     /// </summary>
     /// <param name="Map">The name of the map.</param>
     /// <param name="Index">The id of the index.</param>
-    /// <param name="Cause">The revision that defined the unbuilt index, or that made its first record pending.</param>
+    /// <param name="Cause">The revision that defined the index.</param>
     private readonly record struct Fault(string Map, string Index, Revision Cause);
 }

@@ -10,8 +10,8 @@ namespace Loom.Store.Hosting;
 
 /// <summary>Keeps the indexes of one declared map correct, in the background (rule X7).</summary>
 /// <remarks>
-/// It announces which indexes this process has, stores their definitions, and then watches the map's index states,
-/// processes and pending marks. Of all processes that have an index, the one that has run longest does the work on it
+/// It announces which indexes this process has, stores their definitions, and then watches the map's index states
+/// and processes. Of all processes that have an index, the one that has run longest does the work on it
 /// (<see cref="IndexWork"/>). That choice only avoids duplicate work, so it needs no fence.
 /// </remarks>
 internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, RenewedLease lease, ILogger? log)
@@ -25,8 +25,8 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// The minimum time between two checks of whether a map's indexes need work. It lets the writes of old servers that
-    /// lack an index add up, so that one request indexes many records.
+    /// The minimum time between two checks of whether a map's indexes need work. It lets the starts of many
+    /// processes share one check.
     /// </summary>
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(20);
 
@@ -88,19 +88,14 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
     }
 
     /// <summary>
-    /// Checks whether the map's indexes need work whenever the state of an index changes, a process that declares the
-    /// map comes or goes, or a record is written without its entries. It ends only with an exception.
+    /// Checks whether the map's indexes need work whenever the state of an index changes, or a process that declares the
+    /// map comes or goes. It ends only with an exception.
     /// </summary>
     private async Task FollowAsync(CancellationToken ending)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(ending);
         Revision from = (await store.ReadBarrierAsync(ending).ConfigureAwait(false)).Next;
-        KeyRange[] ranges =
-        [
-            map.Keys.IndexStates,
-            map.Keys.Processes,
-            .. map.All.Select(index => map.Keys.Pending(index.Id)),
-        ];
+        KeyRange[] ranges = [map.Keys.IndexStates, map.Keys.Processes];
         Task[] watches = Array.ConvertAll(ranges, range => WatchAsync(range, from, stop.Token));
         try
         {

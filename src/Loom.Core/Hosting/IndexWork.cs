@@ -28,18 +28,16 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
 
     public async Task DoAsync(StoredIndex stored, CancellationToken ct)
     {
+        // The comparison names a record whose value is unknown, in the log and for the doctor.
+        RangeQuery unknown = new(map.Keys.Unknown(index.Id)) { CountOnly = true };
+        isCompared &=
+            (await store.RangeAsync(unknown, ReadConsistency.Local, ct).ConfigureAwait(false)).TotalCount == 0;
         if ((!isCompared || !stored.IsBuilt) && IsDue(failedAt))
         {
             await BuildAsync(stored, ct).ConfigureAwait(false);
         }
 
-        mayHaveDuplicates |=
-            await builder.IndexPendingAsync(ct).ConfigureAwait(false) > 0 || stored.Duplicates is not null;
-        if (failedAt is null && builder.PendingFault?.Text != stored.Problem)
-        {
-            await ReportAsync(builder.PendingFault, stored, ct).ConfigureAwait(false);
-        }
-
+        mayHaveDuplicates |= stored.Duplicates is not null;
         if (index.Definition.IsUnique && mayHaveDuplicates && IsDue(searchedAt))
         {
             UniqueViolationException? duplicates = await builder.FindDuplicatesAsync(ct).ConfigureAwait(false);
@@ -90,12 +88,12 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
 
     /// <summary>
     /// Stores why an index cannot be built or checked, where queries and <c>loom doctor</c> find it, and logs that
-    /// once. Pass null to clear it.
+    /// once.
     /// </summary>
-    private async Task ReportAsync(LoomException? problem, StoredIndex stored, CancellationToken ct)
+    private async Task ReportAsync(LoomException problem, StoredIndex stored, CancellationToken ct)
     {
-        await builder.NoteAsync(MapKeys.Problem, problem?.Text, ct).ConfigureAwait(false);
-        if (problem is not null && problem.Text != stored.Problem)
+        await builder.NoteAsync(MapKeys.Problem, problem.Text, ct).ConfigureAwait(false);
+        if (problem.Text != stored.Problem)
         {
             log?.LogError(
                 StoreEvents.IndexNotBuilt,

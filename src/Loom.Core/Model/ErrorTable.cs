@@ -264,8 +264,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.OutdatedMap,
             "outdated map",
-            "The store has what this writer lacks: an index of the map that the key belongs to, the version of a record, or a member that an update cannot keep.",
-            "Write through the application's own map, in a version that has the index, the version or the member. An operator corrects a record with `loom map put`. Only the store writes the keys under a map's `i/`."
+            "The write does not fit the map. An index cannot read the value, because it is no JSON or an indexed member has another type. Or the writer lacks the version of a record, or a member that an update cannot keep.",
+            "Compare the value with what `loom map indexes` shows, and drop an index that is no longer needed. A map holds 64 at most. Or use a version of the application that has the record's version or member. Only the store writes the keys under a map's `i/`."
         ),
         new(
             LoomErrorCode.IndexNotBuilt,

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -28,8 +29,11 @@ internal sealed record IndexDefinition(
     /// application never write into each other's entries.
     /// </summary>
     [JsonIgnore]
-    public string Id =>
-        $"{Name}:{(IsUnique ? 'u' : 'n')}" + Convert.ToHexStringLower(SHA256.HashData(Write()))[..HashDigits];
+    public string Id => $"{Name}:{(IsUnique ? 'u' : 'n')}{HashOf(Write())}";
+
+    /// <summary>Returns whether these bytes are the definition that an id stands for.</summary>
+    public static bool Matches(string id, ReadOnlySpan<byte> json) =>
+        id.EndsWith(HashOf(json), StringComparison.Ordinal);
 
     /// <summary>
     /// Returns the name of the index with this id. It accepts any text, because apply reads ids from keys that any
@@ -44,15 +48,38 @@ internal sealed record IndexDefinition(
     {
         try
         {
-            return JsonSerializer.Deserialize(json, IndexDefinitionJson.Default.IndexDefinition);
+            IndexDefinition? read = JsonSerializer.Deserialize(json, IndexDefinitionJson.Default.IndexDefinition);
+            return read?.Selector.IsComplete() == true ? read : null;
         }
-        catch (JsonException)
+        catch (Exception malformed) when (malformed is JsonException or InvalidOperationException)
         {
             return null;
         }
     }
 
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, IndexDefinitionJson.Default.IndexDefinition);
+
+    /// <summary>Returns the values that the store computes for a record in this index.</summary>
+    /// <param name="id">The record's id.</param>
+    /// <param name="stored">The record's stored value.</param>
+    /// <param name="misfit">Why the store refuses that value, in which case the result is empty. Otherwise null.</param>
+    public ReadOnlyMemory<byte>[] ValuesOf(ReadOnlySpan<byte> id, ReadOnlyMemory<byte> stored, out Exception? misfit)
+    {
+        try
+        {
+            misfit = null;
+            using JsonDocument json = SelectorRun.Parse(stored);
+            return new SelectorRun(Encoding.UTF8.GetString(id), json.RootElement).ValuesOf(Selector);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            misfit = exception;
+            return [];
+        }
+    }
+
+    private static string HashOf(ReadOnlySpan<byte> json) =>
+        Convert.ToHexStringLower(SHA256.HashData(json))[..HashDigits];
 
     /// <summary>Describes the index for an error message, as in <c>unique string from _.Email</c>.</summary>
     public override string ToString() => $"{(IsUnique ? "unique " : "")}{Type} from {Selector}";

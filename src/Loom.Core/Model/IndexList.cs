@@ -21,18 +21,14 @@ internal readonly struct IndexList
 
     private readonly ReadOnlyMemory<byte> bytes;
 
-    private IndexList(ReadOnlyMemory<byte> bytes, int count, int valueCount)
+    private IndexList(ReadOnlyMemory<byte> bytes, int count)
     {
         this.bytes = bytes;
         Count = count;
-        ValueCount = valueCount;
     }
 
     /// <summary>The number of indexes for which this list has a record's values.</summary>
     public int Count { get; }
-
-    /// <summary>The number of values that the record has in all its indexes together.</summary>
-    public int ValueCount { get; }
 
     /// <summary>
     /// Checks and wraps a stored list. It returns null if the bytes are no list, or name an index twice.
@@ -40,7 +36,6 @@ internal readonly struct IndexList
     public static IndexList? Read(ReadOnlyMemory<byte> bytes)
     {
         int count = 0;
-        int valueCount = 0;
         for (PackedParts parts = new(bytes); !parts.IsAtEnd; count++)
         {
             if (!parts.MoveNext() || !Utf8.IsValid(parts.Current.Span) || !parts.MoveNext())
@@ -51,7 +46,7 @@ internal readonly struct IndexList
             PackedParts values = new(parts.Current);
             while (values.MoveNext())
             {
-                valueCount++;
+                // Only the framing of the values is checked.
             }
 
             if (!values.IsAtEnd)
@@ -60,7 +55,7 @@ internal readonly struct IndexList
             }
         }
 
-        IndexList list = new(bytes, count, valueCount);
+        IndexList list = new(bytes, count);
         return list.NamesOneTwice() ? null : list;
     }
 

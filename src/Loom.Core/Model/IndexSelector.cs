@@ -12,4 +12,16 @@ internal sealed record IndexSelector(IndexTerm[] Parts, IndexTerm? Each = null, 
         string.Join<IndexTerm>(", ", Parts)
         + (Each is null ? "" : $" for each of {Each}")
         + (Where is null ? "" : $" where {Where}");
+
+    /// <summary>Returns whether a selector that was parsed has all that its terms need. Any caller may have stored it.</summary>
+    public bool IsComplete() =>
+        Array.TrueForAll(Parts, IsComplete)
+        && (Each is null || IsComplete(Each))
+        && (Where is null || IsComplete(Where));
+
+    private static bool IsComplete(IndexTerm? term) =>
+        term
+            is { Operands: not null, Position: >= 0 }
+                and not { Kind: TermKind.Member or TermKind.RequiredMember, Name: null }
+        && Array.TrueForAll(term.Operands, IsComplete);
 }

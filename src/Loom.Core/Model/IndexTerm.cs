@@ -21,7 +21,7 @@ internal enum TermKind
     /// <summary>A member of a JSON object, or <see cref="IndexTerm.Value"/> if the object lacks it.</summary>
     Member,
 
-    /// <summary>A member whose default is not known. An object that lacks it cannot be indexed.</summary>
+    /// <summary>A member whose default is not known. A record that lacks it gets <see cref="MapKeys.UnknownValue"/>.</summary>
     RequiredMember,
 
     /// <summary>The element of a JSON array at <see cref="IndexTerm.Position"/>, or null if the array is shorter.</summary>

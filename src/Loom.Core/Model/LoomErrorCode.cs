@@ -218,7 +218,7 @@ public enum LoomErrorCode
     UnreadableRecord = 1092,
 
     /// <summary>
-    /// The store has something that this process's map lacks: an index, the version of a record, or a member that an
+    /// An index cannot read the value. Or this process's map lacks the version of a record, or a member that an
     /// update cannot keep. Nothing was applied.
     /// </summary>
     OutdatedMap = 1093,

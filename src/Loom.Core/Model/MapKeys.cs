@@ -17,7 +17,7 @@ internal enum MapPart
     IndexState,
 
     /// <summary>
-    /// A key that only the store writes: an index entry, a pending mark, or a record's list of entries.
+    /// A key that only the store writes: an index entry, or a record's list of entries.
     /// </summary>
     Derived,
 }
@@ -28,14 +28,13 @@ internal enum MapPart
 /// NAME/r/ID                        a record; ID is its key as text
 /// NAME/.version                    exists once a record may have a version above 1
 /// NAME/.indexes/INDEX              the definition of an index (IndexDefinition); deleting it drops the index
-/// NAME/.indexes/INDEX/built        every record has its entries, or is marked as pending
-/// NAME/.indexes/INDEX/enforced     a unique index that no writer of the application may lack
+/// NAME/.indexes/INDEX/built        every record has its entries
+/// NAME/.indexes/INDEX/is/JSON      a copy of the definition, which the store makes to have it in memory
 /// NAME/.indexes/INDEX/problem      why the last build failed, as text
 /// NAME/.indexes/INDEX/duplicates   the records that share a value of a unique index, as text
 /// NAME/.indexes/INDEX/dropping     the index is dropped, and has entries left; each delete of this key deletes more
 /// NAME/.processes/LEASE            a running process that has declared the map; the value lists its indexes
 /// NAME/i/INDEX/VALUE 00 ID         an entry; its value is ID
-/// NAME/i/.pending/INDEX/ID         the record was written without this index, so its entries there may be outdated
 /// NAME/i/.entries/ID 00 FF LIST    the entries that the record has (IndexList)
 /// </code>
 /// INDEX is <see cref="IndexDefinition.Id"/>. All that apply needs is in the keys, so it never reads a value from disk.
@@ -44,10 +43,18 @@ internal enum MapPart
 internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 {
     public const string Built = "built";
-    public const string Enforced = "enforced";
     public const string Dropping = "dropping";
     public const string Problem = "problem";
     public const string Duplicates = "duplicates";
+
+    /// <summary>The start of the state whose key holds a copy of the definition.</summary>
+    public const string Copy = "is/";
+
+    /// <summary>
+    /// The indexed value of a record that lacks a member whose default is not known. It is no text, so no other value
+    /// equals it. Queries fail while an index has it, because the record may belong anywhere.
+    /// </summary>
+    public static ReadOnlyMemory<byte> UnknownValue { get; } = new byte[] { 0xFF };
 
     private static ReadOnlySpan<byte> RecordsMark => "/r/"u8;
 
@@ -71,7 +78,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     public KeyRange Records => KeyRange.Prefix(Join(RecordsMark));
 
     /// <summary>
-    /// The range of the keys that only the store writes: index entries, pending marks and entry lists.
+    /// The range of the keys that only the store writes: index entries and entry lists.
     /// </summary>
     public KeyRange Derived => KeyRange.Prefix(Join(DerivedMark));
 
@@ -146,14 +153,14 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     }
 
     /// <summary>
-    /// Returns whether an indexed value is a tuple with a null in it. As in SQL, such values never collide in a unique
-    /// index.
+    /// Returns whether an indexed value is unknown, or a tuple with a null in it. As in SQL, such values never collide
+    /// in a unique index.
     /// </summary>
     public static bool HasNull(ReadOnlySpan<byte> value)
     {
         foreach (Range part in value.Split((byte)0))
         {
-            if (value[part] is [1])
+            if (value[part] is [1] or [0xFF])
             {
                 return true;
             }
@@ -171,7 +178,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     /// <summary>Returns one of the keys that say what state an index is in.</summary>
     /// <param name="index">The id of the index.</param>
-    /// <param name="state"><see cref="Built"/>, <see cref="Enforced"/>, <see cref="Problem"/>,
+    /// <param name="state"><see cref="Built"/>, <see cref="Problem"/>,
     /// <see cref="Dropping"/> or <see cref="Duplicates"/>.</param>
     public byte[] State(string index, string state) => Join(StateMark, Utf8($"{index}/{state}"));
 
@@ -221,16 +228,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return entry[(separator + 1)..];
     }
 
-    /// <summary>Returns the indexed value in an entry's key.</summary>
-    public ReadOnlySpan<byte> ValueInEntry(ReadOnlySpan<byte> entry, string index, int idParts)
-    {
-        int start = name.Length + DerivedMark.Length + Encoding.UTF8.GetByteCount(index) + 1;
-        return entry[start..Math.Max(start, entry.Length - IdInEntry(entry, idParts).Length - 1)];
-    }
-
-    public KeyRange Pending(string index) => KeyRange.Prefix(Pending(index, []));
-
-    public byte[] Pending(string index, ReadOnlySpan<byte> id) => Join(Utf8($"/i/.pending/{index}/"), id);
+    /// <summary>Returns the range of the entries with <see cref="UnknownValue"/>.</summary>
+    public KeyRange Unknown(string index) => Entries(index, UnknownValue.Span);
 
     /// <summary>Returns the prefix of the key that lists the index entries of a record.</summary>
     public byte[] ListPrefix(ReadOnlySpan<byte> id) => Concat(name.Span, ListsMark, id, EndOfId);

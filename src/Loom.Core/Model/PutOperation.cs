@@ -36,8 +36,8 @@ public sealed record PutOperation : Operation
     internal bool Adds { get; init; }
 
     /// <summary>
-    /// The values that a map's record has in its indexes, as <see cref="Store.Model.IndexedValues.Write"/> encodes
-    /// them. If the map has indexes, the store refuses a put without them.
+    /// The indexes that the writer of a record requires, or the entries of a build, as
+    /// <see cref="Store.Model.IndexedValues.Write"/> encodes them. It may be empty.
     /// </summary>
     internal ReadOnlyMemory<byte> IndexedValues { get; init; }
 

@@ -11,13 +11,8 @@ internal sealed record StoredIndex(string Id, IndexDefinition? Definition, Revis
 {
     public string Name => IndexDefinition.NameOf(Id);
 
-    /// <summary>Whether every record has its entries, or is marked as pending.</summary>
+    /// <summary>Whether every record has its entries.</summary>
     public bool IsBuilt { get; init; }
-
-    /// <summary>
-    /// Whether the index is unique, and the store refuses every writer of the application that lacks it.
-    /// </summary>
-    public bool IsEnforced { get; init; }
 
     /// <summary>Why the last build of the index failed, or null.</summary>
     public string? Problem { get; init; }
@@ -37,7 +32,6 @@ internal sealed record StoredIndex(string Id, IndexDefinition? Definition, Revis
             new(id, IndexDefinition.Read(definition.Value.Span), definition.CreateRevision)
             {
                 IsBuilt = byState.Contains((id, MapKeys.Built)),
-                IsEnforced = byState.Contains((id, MapKeys.Enforced)),
                 Problem = Text(id, MapKeys.Problem),
                 Duplicates = Text(id, MapKeys.Duplicates),
             };

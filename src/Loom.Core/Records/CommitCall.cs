@@ -286,7 +286,8 @@ internal sealed class CommitCall : IDisposable
             await cause.ResolveAsync(refusal.Code, mayWait, call.Token).ConfigureAwait(false);
         }
 
-        bool cannotBeFixed = refusal.Code == LoomErrorCode.OutdatedMap && IndexRefusal.BypassesMaps(refused);
+        bool cannotBeFixed =
+            refusal.Code != LoomErrorCode.IndexNotBuilt && IndexRefusal.BypassesMaps(refused, commit.Maps);
         if (!mayWait || (cannotBeFixed && indexWait.Waits > 1))
         {
             ExceptionDispatchInfo.Throw(refusal);

@@ -4,7 +4,7 @@ namespace Loom.Store.Records;
 
 /// <summary>
 /// Finds records that share a value of a unique index. The store refuses a write that would create such a duplicate,
-/// but records may be older than the index, or come from a writer that lacks it.
+/// but records may be older than the index, or than the indexed member.
 /// </summary>
 internal static class Duplicates
 {

@@ -33,13 +33,16 @@ internal static class GroupQuery
 
         bool readsPresent = first.Revision.Number == 0 || first.Revision.Number == run.Revision;
         bool hasOverlay = index is not null || IndexView.CountsRange(first);
-        if (!readsPresent || !hasOverlay || group.TryGetEntries(map.Keys, index?.Id, run.Revision) is not { } written)
+        if (
+            !readsPresent
+            || !hasOverlay
+            || group.TryGetEntries(new(map.Keys, index?.Id, index?.Definition), run.Revision) is not { } written
+        )
         {
             return reader;
         }
 
-        written = await OldEntries.TryReadAsync(reader, index, written, ct).ConfigureAwait(false)
-            ?? throw run.LeaveGroup();
+        written = await OldEntries.TryReadAsync(reader, written, ct).ConfigureAwait(false) ?? throw run.LeaveGroup();
         group.Keep(written);
         EarlierEntries earlier = new(written, first.Range);
         if (earlier.ChangesRange)

@@ -13,7 +13,6 @@ internal sealed class IndexBatch
     private readonly MapKeys keys;
     private readonly IndexLayout index;
     private readonly Dictionary<string, IndexValues?> stored = [];
-    private readonly HashSet<string> pending = [];
 
     private IndexBatch(MapKeys keys, IndexLayout index, IReadOnlyList<KeyValue> records, KeyRange? rest)
     {
@@ -59,17 +58,12 @@ internal sealed class IndexBatch
     public static bool AreSame(IndexValues one, IndexValues? other) =>
         one.Values.Select(KeyText.Of).ToHashSet().SetEquals(other?.Values.Select(KeyText.Of) ?? []);
 
-    /// <summary>Returns whether a record was written without this index, and still waits for its entries.</summary>
-    public bool IsPending(KeyValue record) => pending.Contains(IdOf(record));
-
     /// <summary>
-    /// Returns whether this process reads other values for a record than its stored entries have. A pending record
-    /// never differs. Neither does a record that this process cannot read, because a process that can read it has
-    /// indexed it.
+    /// Returns whether this process reads other values for a record than its stored entries have.
+    /// A record that this process cannot read does not differ.
     /// </summary>
     public bool Differs(KeyValue record) =>
-        !IsPending(record)
-        && (
+        (
             index.TryValuesOf(record, out LoomException? fault) is { } values
                 ? !AreSame(values, stored.GetValueOrDefault(IdOf(record)))
                 : fault?.Code == LoomErrorCode.IndexNotBuilt
@@ -78,30 +72,20 @@ internal sealed class IndexBatch
     private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));
 
     /// <summary>
-    /// Reads the entry lists and the pending marks of the batch's records. Both are sorted like their records, so one
-    /// range read of each is enough.
+    /// Reads the entry lists of the batch's records. They are sorted like their records, so one range read is enough.
     /// </summary>
     private async ValueTask ReadEntriesAsync(ILoomStore store, Revision at, CancellationToken ct)
     {
         ReadOnlyMemory<byte> first = keys.IdOf(Records[0].Key);
         ReadOnlyMemory<byte> last = keys.IdOf(Records[^1].Key);
         KeyRange lists = new(keys.ListPrefix(first.Span), KeyRange.Prefix(keys.ListPrefix(last.Span)).End);
-        KeyRange marks = new(keys.Pending(index.Id, first.Span), keys.Pending(index.Id, [.. last.Span, 0]));
         RangeResult[] found = await RangeBatch
-            .ReadAsync(
-                store,
-                [new(lists) { Revision = at, KeysOnly = true }, new(marks) { Revision = at, KeysOnly = true }],
-                ReadConsistency.AtLeast(at),
-                ct
-            )
+            .ReadAsync(store, [new(lists) { Revision = at, KeysOnly = true }], ReadConsistency.AtLeast(at), ct)
             .ConfigureAwait(false);
         foreach (KeyValue list in found[0].KeyValues)
         {
             (ReadOnlyMemory<byte> id, IndexList values) = keys.ReadList(list.Key);
             stored[KeyText.Of(id)] = values.Find(index.Id);
         }
-
-        int markLength = keys.Pending(index.Id, []).Length;
-        pending.UnionWith(found[1].KeyValues.Select(mark => KeyText.Of(mark.Key[markLength..])));
     }
 }

@@ -8,12 +8,12 @@ namespace Loom.Store.Records;
 /// Builds one index for the stored records of a map, while other processes go on writing them (rule X7).
 /// </summary>
 /// <remarks>
-/// <para>The index is defined before its build, so each later write either brings its own entries or leaves a pending
-/// mark. The builder only has to index the records that were there before, and the pending ones.</para>
+/// <para>The index is defined before its build, so the store indexes each later write. The builder only has to index
+/// the records that were there before.</para>
 /// <list type="bullet">
 /// <item>Each record is indexed under the condition that it is still the one that was read. If it is not, the write
 /// that changed it has taken care of the index. So any number of builders may run at once.</item>
-/// <item>The index is marked as built only when every record has its entries or a pending mark.</item>
+/// <item>The index is marked as built only when every record has its entries.</item>
 /// <item>A build stops if the index was dropped meanwhile, even if it has been defined again.</item>
 /// </list>
 /// </remarks>
@@ -24,14 +24,6 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     /// request, whose limit is 1.5 MiB by default.
     /// </summary>
     private const int MaxRequestBytes = 512 << 10;
-
-    private const int PendingStep = 100;
-
-    /// <summary>
-    /// The error for which the last <see cref="IndexPendingAsync"/> could not index a record that lacks its entries, or
-    /// null if no record is at fault.
-    /// </summary>
-    public LoomException? PendingFault { get; private set; }
 
     private MapKeys Keys => map.Keys;
 
@@ -62,7 +54,6 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
             rest = batch.Rest;
         }
 
-        indexed += await IndexPendingAsync(ct).ConfigureAwait(false);
         if (!stored.IsBuilt || indexed > 0)
         {
             await SetAsync(stored, [Put(MapKeys.Built, ""), Delete(MapKeys.Problem)], ct).ConfigureAwait(false);
@@ -71,38 +62,14 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         return indexed;
     }
 
-    /// <summary>
-    /// Indexes the pending records, which were written without this index. A record that this process cannot read stays
-    /// pending.
-    /// </summary>
-    /// <returns>How many records were indexed.</returns>
-    public async Task<long> IndexPendingAsync(CancellationToken ct)
-    {
-        long indexed = 0;
-        PendingFault = null;
-        KeyRange marks = Keys.Pending(index.Id);
-        RangeQuery first = new(marks) { Limit = PendingStep, KeysOnly = true };
-        await foreach (
-            KeyValue[] some in Scan.PairsAsync(new(store), first, ct).Chunk(PendingStep).ConfigureAwait(false)
-        )
-        {
-            IEnumerable<byte[]> records = some.Select(mark => Keys.Record(mark.Key.Span[marks.Start.Length..]));
-            indexed += await IndexAsync(records, ct).ConfigureAwait(false);
-        }
-
-        return indexed;
-    }
-
     /// <summary>Indexes the records with these keys, as far as they exist and this process can read them.</summary>
-    /// <returns>How many records were indexed.</returns>
-    public async Task<long> IndexAsync(IEnumerable<byte[]> records, CancellationToken ct)
+    public async Task IndexAsync(IEnumerable<byte[]> records, CancellationToken ct)
     {
         KeyValue?[] found = await new Reader(store).GetManyAsync(records, default, ct).ConfigureAwait(false);
         List<(KeyValue Record, IndexValues Values)> readable = [];
         foreach (KeyValue record in found.OfType<KeyValue>())
         {
-            IndexValues? values = index.TryValuesOf(record, out LoomException? fault);
-            PendingFault ??= fault;
+            IndexValues? values = index.TryValuesOf(record, out _);
             if (values is not null)
             {
                 readable.Add((record, values));
@@ -110,7 +77,6 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         }
 
         await SendAsync([], readable, ct).ConfigureAwait(false);
-        return readable.Count;
     }
 
     /// <summary>

@@ -8,18 +8,11 @@ namespace Loom.Store.Records;
 /// </summary>
 /// <remarks>
 /// During a rolling deployment, two versions of an application run with different indexes. Each process announces its
-/// indexes under a lease, and that list decides: a unique index is enforced once all processes have it, and an index is
-/// retired only when none has it. Each asynchronous method is one transaction, and is safe to repeat from any process.
+/// indexes under a lease, and an index is retired only when none has it.
+/// Each asynchronous method is one transaction, and is safe to repeat from any process.
 /// </remarks>
 internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
 {
-    /// <summary>
-    /// How long an index must be unused before a map that does not mention it drops it. The index may belong to another
-    /// service, which is just being restarted. A drop would lose nothing, but that service would have to wait for a new
-    /// build.
-    /// </summary>
-    private static readonly TimeSpan KeptUnused = TimeSpan.FromMinutes(10);
-
     private MapKeys Keys => map.Keys;
 
     /// <summary>
@@ -101,39 +94,24 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
                 t.Put(Keys.State(own.Id, MapKeys.Built).AsMemory(), default);
             }
         }
-
-        // A unique index is enforced only when all processes have it. Any earlier, the store would refuse the writes of
-        // the previous version's servers.
-        if (own.Definition.IsUnique && stored?.IsEnforced != true && seen.Processes.All(one => ProcessHas(one, own.Id)))
-        {
-            t.Put(Keys.State(own.Id, MapKeys.Enforced).AsMemory(), default);
-        }
     }
 
     /// <summary>
-    /// Drops a stored index that this process's map lacks, once no process declares it, and the new index of the same
-    /// name, if any, is built. An enforced unique index is dropped only if the application says so, because merely
-    /// forgetting it must not allow duplicates.
+    /// Drops a stored index that this process's map has removed or replaced, once no process declares it, and the new
+    /// index of the same name, if any, is built. Until then the old one serves and protects.
     /// </summary>
     private void Retire(LoomTransaction t, Seen seen, StoredIndex other)
     {
-        if (other.IsEnforced && !map.Retires(other))
-        {
-            return;
-        }
-
         bool isUsed = seen.Processes.Any(process => ProcessHas(process, other.Id));
+
+        // After a rename, the successor has another name.
         bool awaitsSuccessor = map.All.Any(own =>
-            own.Name == other.Name && !Array.Exists(seen.Indexes, stored => stored.Id == own.Id && stored.IsBuilt)
+            (own.Name == other.Name || own.Definition.IsUnique)
+            && !Array.Exists(seen.Indexes, stored => stored.Id == own.Id && stored.IsBuilt)
         );
-        TimeSpan unused = map.UnusedFor(other, isUsed, store.Time.GetUtcNow());
-        if (!isUsed && !awaitsSuccessor && (map.Retires(other) || unused >= KeptUnused))
+        if (map.Retires(other) && !isUsed && !awaitsSuccessor)
         {
             t.Delete(Keys.Definition(other.Id));
-        }
-        else if (other.IsEnforced)
-        {
-            t.Delete(Keys.State(other.Id, MapKeys.Enforced));
         }
     }
 

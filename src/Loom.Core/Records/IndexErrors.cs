@@ -12,11 +12,16 @@ internal static class IndexErrors
     private const int GroupsInMessage = 20;
     private const int RecordsInGroup = 5;
 
-    public static UniqueViolationException Taken(MapIndexes map, IndexLayout index, string id, string owner) =>
+    public static UniqueViolationException Taken(MapIndexes map, StoredIndex index, string id, string owner) =>
         Violation(
-            $"The record {Show(map, id)} needs a value of the unique index '{index.Name}' that the record {Show(map, owner)} has. Nothing was applied. Choose another value, or change that record in the same transaction.",
+            $"The record {Show(map, id)} needs a value of the unique index '{index.Name}' that the record {Show(map, owner)} has. Nothing was applied. Choose another value, or change that record in the same transaction."
+                + (
+                    map.Has(index.Id)
+                        ? ""
+                        : $" This map object lacks that index ({index.Definition}), which protects until RemoveIndex or DropIndexAsync drops it."
+                ),
             map,
-            index,
+            index.Name,
             [
                 [id, owner],
             ]
@@ -33,28 +38,18 @@ internal static class IndexErrors
                 $"In the unique index '{index.Name}' of the map '{map.Name}', {groups.Count:N0} values have more than one record: {string.Join("; ", shown)}{(groups.Count > GroupsInMessage ? "; and more" : "")}. Queries find them all, and no further record can take these values. Change or delete all but one record of each. RebuildAsync lists them all in its exception."
             ),
             map,
-            index,
+            index.Name,
             groups
         );
     }
 
-    public static LoomException Lacks(MapIndexes map, StoredIndex stored)
-    {
-        if (map.All.FirstOrDefault(index => index.Name == stored.Name) is { } own)
-        {
-            return new(
-                LoomErrorCode.OutdatedMap,
-                $"The index '{stored.Name}' of the map '{map.Name}' is stored as ({stored.Definition}), and this object has it as ({own.Definition}). Nothing was applied. Use the application's own declaration of the map. If you mean to change the index, call its RebuildAsync, or register the map with AddMap."
-            );
-        }
-
-        return new(
+    public static LoomException Misfit(MapIndexes map, StoredIndex stored, string id, Exception reason) =>
+        new(
             LoomErrorCode.OutdatedMap,
-            map.IsDeclared
-                ? $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this version of the application lacks it, so it could write duplicates. Nothing was applied. Add it with AddIndex. If you mean to remove it, call RemoveIndex(\"{stored.Name}\") in the map's constructor, or DropIndexAsync once."
-                : $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this object lacks it. Nothing was applied. Each call of store.Map makes a new object without indexes, so use the one that has them all. If you mean to remove the index, call DropIndexAsync."
+            $"The index '{stored.Name}' ({stored.Definition}) cannot read the new value of the record {Show(map, id)}: {reason.Message.TrimEnd('.')}. Nothing was applied. Keep the type of an indexed member. If no application needs the index any more, call DropIndexAsync.",
+            WriteOutcome.NotApplied,
+            reason
         );
-    }
 
     public static LoomException NotBuilt(MapIndexes map, IndexLayout index, string? problem)
     {
@@ -70,7 +65,7 @@ internal static class IndexErrors
             LoomErrorCode.IndexNotBuilt,
             map.IsDeclared
                 ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later. The build needs a host that has started, and may write the map."
-                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed, or many records were written without it. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you."
+                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you."
         );
     }
 
@@ -110,6 +105,9 @@ internal static class IndexErrors
                 )
         );
 
+    public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>
+        ReadsOtherValue(map, index, KeyText.Of(map.Keys.Record(MapKeys.IdInEntry(entry.Span, map.IdParts))));
+
     public static LoomException CannotIndex(string record, Exception reason) =>
         new(
             LoomErrorCode.IndexNotBuilt,
@@ -142,9 +140,9 @@ internal static class IndexErrors
     private static UniqueViolationException Violation(
         string message,
         MapIndexes map,
-        IndexLayout index,
+        string index,
         List<string[]> groups
-    ) => new(message, map.Name, index.Name, groups.ConvertAll(group => Array.ConvertAll(group, map.KeyOf)));
+    ) => new(message, map.Name, index, groups.ConvertAll(group => Array.ConvertAll(group, map.KeyOf)));
 
     private static string Show(MapIndexes map, string id) => KeyText.Show($"{map.Name}/r/{id}");
 }

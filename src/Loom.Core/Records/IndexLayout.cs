@@ -21,8 +21,13 @@ internal sealed class IndexLayout(
     public string Id { get; } = definition.Id;
 
     /// <summary>Computes a record's values in this index from its id and its JSON (<see cref="SelectorRun"/>).</summary>
-    public IndexValues Evaluate(string id, JsonElement json) =>
-        new(Id, new SelectorRun(id, json, checks).ValuesOf(definition.Selector));
+    public IndexValues Evaluate(string id, JsonElement json)
+    {
+        ReadOnlyMemory<byte>[] values = new SelectorRun(id, json, checks).ValuesOf(definition.Selector);
+        return values is [var only] && only.Equals(MapKeys.UnknownValue)
+            ? throw new FormatException($"The JSON lacks a member of {definition.Selector}.")
+            : new(Id, values);
+    }
 
     /// <summary>Returns the values that a stored record has in this index.</summary>
     /// <exception cref="LoomException">UnreadableRecord. OutdatedMap, if the record has a higher version than the map.
@@ -30,19 +35,11 @@ internal sealed class IndexLayout(
     public IndexValues ValuesOf(KeyValue record) => valuesOfStored(this, record);
 
     /// <summary>
-    /// Returns whether an error of <see cref="ValuesOf"/> means that the record must be corrected before it can be
-    /// indexed.
-    /// </summary>
-    public static bool HasNoValues(LoomException error) =>
-        error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.RequestTooLarge;
-
-    /// <summary>
     /// Returns the values that a stored record has in this index. It returns null if this process cannot read the
     /// record, reads other values than are stored, or the values are too large.
     /// </summary>
     /// <param name="record">The stored record.</param>
-    /// <param name="fault">What is wrong with the record, or null. A higher version is no fault, because a newer
-    /// process will index the record.</param>
+    /// <param name="fault">What is wrong with the record, or null. A higher version is no fault.</param>
     public IndexValues? TryValuesOf(KeyValue record, out LoomException? fault)
     {
         fault = null;
@@ -51,7 +48,12 @@ internal sealed class IndexLayout(
             return ValuesOf(record);
         }
         catch (LoomException error)
-            when (HasNoValues(error) || error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.IndexNotBuilt)
+            when (error.Code
+                    is LoomErrorCode.UnreadableRecord
+                        or LoomErrorCode.RequestTooLarge
+                        or LoomErrorCode.OutdatedMap
+                        or LoomErrorCode.IndexNotBuilt
+            )
         {
             fault = error.Code == LoomErrorCode.OutdatedMap ? null : error;
             return null;

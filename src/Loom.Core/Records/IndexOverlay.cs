@@ -4,62 +4,49 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Corrects, for one query, the stored index entries that are outdated because their records were written without the
-/// index, or by the query's own transaction (rule X7).
+/// Corrects, for one query, the stored index entries of the records that its transaction has written (rule X7).
 /// </summary>
 /// <remarks>
-/// Two kinds of records may have outdated entries: pending records, which were written without this index, and records
-/// that the query's own transaction has written, because the store changes entries only at the commit. The overlay
-/// hides their stored entries, and merges the right ones into each step of the query.
+/// The store changes entries only at the commit. The overlay hides the stored entries of those records, and merges the
+/// right ones into each step of the query.
 /// </remarks>
 /// <param name="map">The map.</param>
 /// <param name="index">The index, or null for a count in the order of the keys.</param>
 /// <param name="written">The right entries of those records.</param>
 internal sealed class IndexOverlay(MapIndexes map, IndexLayout? index, WrittenEntries written)
 {
-    /// <summary>Whether some of the records are pending, so that their values do not tell their stored entries.</summary>
-    private bool HasPending { get; init; }
-
-    /// <summary>
-    /// Computes the right index entries for the records whose stored ones may be outdated: those that
-    /// <paramref name="marks"/> names as written without this index, and those that the transaction has written.
-    /// </summary>
+    /// <summary>Computes the index entries of the records that the transaction has written.</summary>
     /// <returns>The overlay, or null if no entry needs a correction.</returns>
     public static async ValueTask<IndexOverlay?> ReadAsync(
         Reader reader,
         MapIndexes map,
         IndexLayout index,
-        IReadOnlyList<KeyValue> marks,
         Revision at,
         CancellationToken ct
     )
     {
-        WrittenEntries written = reader.AddOwnWrites(new(map.Keys, index.Id), at);
-        if (marks.Count == 0 && written.Unindexed.IsEmpty)
+        WrittenEntries written = reader.AddOwnWrites(new(map.Keys, index.Id, index.Definition), at);
+        if (written.IsEmpty)
         {
-            return written.IsEmpty ? null : new(map, index, written);
+            return null;
         }
 
-        int markLength = map.Keys.Pending(index.Id, []).Length;
-        KeyRange[] pending =
-        [
-            .. marks
-                .Select(mark => KeyRange.Single(map.Keys.Record(mark.Key.Span[markLength..])))
-                .Where(record => !written.Replaces(record))
-                .Union(written.Unindexed),
-        ];
-        foreach (KeyRange[] some in pending.Chunk(100))
+        foreach (KeyRange[] some in written.Unindexed.Chunk(100))
         {
             KeyValue?[] records = await reader
                 .GetManyAsync(some.Select(key => key.Start.ToArray()), at, ct)
                 .ConfigureAwait(false);
             for (int i = 0; i < some.Length; i++)
             {
-                written = WithPending(written, index, some[i], records[i]);
+                written = written.With(
+                    some[i],
+                    records[i] is { } record ? written.EntriesOf(record.Key, record.Value) : []
+                );
             }
         }
 
-        return new(map, index, written) { HasPending = true };
+        ReadOnlyMemory<byte> unknown = written.Added.In(map.Keys.Unknown(index.Id)).FirstOrDefault();
+        return unknown.IsEmpty ? new(map, index, written) : throw IndexErrors.UnknownValue(map, index, unknown);
     }
 
     /// <summary>Returns the number of right entries in a range.</summary>
@@ -98,29 +85,13 @@ internal sealed class IndexOverlay(MapIndexes map, IndexLayout? index, WrittenEn
         }
     }
 
-    private static WrittenEntries WithPending(WrittenEntries written, IndexLayout index, KeyRange key, KeyValue? record)
-    {
-        try
-        {
-            return written.With(key, record is null ? [] : written.EntriesOf(record.Key, index.ValuesOf(record)));
-        }
-        catch (LoomException error) when (IndexLayout.HasNoValues(error))
-        {
-            // The record has no value that a query could ask for, so its old entries stay. A query that reaches them
-            // reports the error, and other queries go on.
-            return written;
-        }
-    }
-
     /// <summary>
     /// Counts the outdated entries of a range. It reads the replaced records or the range, whichever has fewer keys.
     /// </summary>
     private async ValueTask<long> CountOutdatedAsync(Reader reader, RangeQuery query, long stored, CancellationToken ct)
     {
-        bool readsRecords = !HasPending && written.Unread.Count < stored;
-        if (
-            readsRecords && await OldEntries.TryReadAsync(reader, index, written, ct).ConfigureAwait(false) is { } known
-        )
+        bool readsRecords = written.Unread.Count < stored;
+        if (readsRecords && await OldEntries.TryReadAsync(reader, written, ct).ConfigureAwait(false) is { } known)
         {
             reader.Keep(known);
             return known.Removed.CountIn(query.Range);

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;
@@ -5,7 +6,7 @@ namespace Loom.Store.Records;
 /// <summary>Handles a commit that the store has refused because of the indexes of one map.</summary>
 /// <remarks>
 /// The store returns only an error code, so this class reads the stored indexes to find the cause. If it can fix the
-/// cause, for example by defining an index or indexing pending records, it does so, and the commit is retried.
+/// cause, for example by defining an index, it does so, and the commit is retried.
 /// Otherwise it throws an error that names the index.
 /// </remarks>
 internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction refused)
@@ -19,14 +20,16 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.IndexNotBuilt or LoomErrorCode.UniqueViolation;
 
     /// <summary>
-    /// Returns whether a transaction writes keys of a map without going through a map object that has indexes. No retry
-    /// can fix that.
+    /// Returns whether a transaction writes records outside of these maps, or keys that only the store may write. No map
+    /// can explain or fix the refusal of such a write.
     /// </summary>
-    public static bool BypassesMaps(Transaction transaction) =>
+    public static bool BypassesMaps(Transaction transaction, IEnumerable<MapIndexes> maps) =>
         transaction
             .Puts()
-            .Exists(put => put.IndexedValues.IsEmpty && MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record)
-        || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Derived);
+            .Exists(put =>
+                MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record
+                && !maps.Any(map => map.Keys.Records.Contains(put.Key.Span))
+            ) || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Derived);
 
     /// <summary>
     /// Fixes the cause for which the store has refused a commit because of this map's indexes, or throws an error that
@@ -43,32 +46,23 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         }
 
         StoredIndex[] stored = await RequireDefinedAsync(ct).ConfigureAwait(false);
-        IndexLayout[] unique = [.. map.All.Where(index => index.Definition.IsUnique)];
-        if (code == LoomErrorCode.OutdatedMap || unique.Length == 0)
+        foreach (StoredIndex index in stored)
         {
-            return;
-        }
-
-        // A pending record may have a value that the commit wants, or may have given it up.
-        Revision seen = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
-        foreach (IndexLayout index in unique)
-        {
-            await new IndexBuilder(store, map, index).IndexPendingAsync(ct).ConfigureAwait(false);
-        }
-
-        map.PendingSeen = seen.Number;
-        foreach (IndexLayout index in unique)
-        {
-            if (Array.Find(stored, one => one.Id == index.Id) is { } state)
+            List<Claim> wanted = ClaimsIn(index);
+            if (
+                code != LoomErrorCode.OutdatedMap
+                && index.Definition is { IsUnique: true }
+                && (index.IsBuilt || map.Has(index.Id))
+            )
             {
-                await CheckAsync(index, state, stored, mayWait, ct).ConfigureAwait(false);
+                await CheckAsync(index, wanted, mayWait, ct).ConfigureAwait(false);
             }
         }
     }
 
     /// <summary>
-    /// Defines the map's indexes where that is allowed, and returns the stored ones. It throws if the map lacks an
-    /// index that it must have, or has one that cannot be defined.
+    /// Defines the map's indexes where that is allowed, and returns the stored ones. It throws if the map has one that
+    /// cannot be defined.
     /// </summary>
     private async Task<StoredIndex[]> RequireDefinedAsync(CancellationToken ct)
     {
@@ -79,11 +73,6 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         }
 
         StoredIndex[] stored = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
-        if (Array.Find(stored, IsNeededAndLacked) is { } lacked)
-        {
-            throw IndexErrors.Lacks(map, lacked);
-        }
-
         if (map.IsDeclared || Undefined(stored) is null)
         {
             return stored;
@@ -94,9 +83,6 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         return Undefined(stored) is { } undefined ? throw IndexErrors.NotBuilt(map, undefined, problem: null) : stored;
     }
 
-    private bool IsNeededAndLacked(StoredIndex stored) =>
-        !map.Has(stored.Id) && (!map.IsDeclared || (stored.IsEnforced && !map.Retires(stored)));
-
     private IndexLayout? Undefined(StoredIndex[] stored) =>
         map.All.FirstOrDefault(own => !Array.Exists(stored, one => one.Id == own.Id));
 
@@ -104,62 +90,69 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     /// Throws if a value that the commit adds to a unique index is taken, or if the index is not built and the call
     /// cannot wait for its build.
     /// </summary>
-    private async Task CheckAsync(
-        IndexLayout index,
-        StoredIndex state,
-        StoredIndex[] all,
-        bool mayWait,
-        CancellationToken ct
-    )
+    private async Task CheckAsync(StoredIndex index, List<Claim> wanted, bool mayWait, CancellationToken ct)
     {
-        if (!state.IsBuilt)
+        IndexLayout? unbuilt = index.IsBuilt ? null : map.All.First(own => own.Id == index.Id);
+        if (unbuilt is not null)
         {
             // Index the commit's own records now. A write that keeps its record's values then adds no new value, and
             // need not wait for the build.
-            await new IndexBuilder(store, map, index)
+            await new IndexBuilder(store, map, unbuilt)
                 .IndexAsync(puts.Select(put => put.Key.ToArray()), ct)
                 .ConfigureAwait(false);
         }
 
-        List<Claim> wanted = ClaimsIn(index);
         KeyValue?[] entries = await new Reader(store)
             .GetManyAsync(wanted.Select(one => map.Keys.Entry(index.Id, one.Value.Span, one.Id.Span)), default, ct)
             .ConfigureAwait(false);
         Claim[] added = [.. wanted.Where((_, i) => entries[i] is null)];
-        foreach (StoredIndex form in all.Where(one => one.Name == index.Name && IndexDefinition.IsUniqueId(one.Id)))
+        await RequireFreeAsync(index, wanted, added, ct).ConfigureAwait(false);
+        if (added.Length > 0 && unbuilt is not null && (!map.IsDeclared || !mayWait || index.Problem is not null))
         {
-            await RequireFreeAsync(index, form.Id, wanted, added, ct).ConfigureAwait(false);
-        }
-
-        if (added.Length > 0 && !state.IsBuilt && (!map.IsDeclared || !mayWait || state.Problem is not null))
-        {
-            throw IndexErrors.NotBuilt(map, index, state.Problem);
+            throw IndexErrors.NotBuilt(map, unbuilt, index.Problem);
         }
     }
 
-    private List<Claim> ClaimsIn(IndexLayout index) =>
-        [
-            .. from put in puts
-            from value in IndexedValues.Read(put.IndexedValues)?.Indexes.Find(index.Id)?.Values ?? []
-            where !MapKeys.HasNull(value.Span)
-            select new Claim(map.Keys.IdOf(put.Key), value),
-        ];
+    /// <summary>Returns the values of the commit's records that a unique index would check, as the store does.</summary>
+    /// <exception cref="LoomException">OutdatedMap: the index cannot read one of the records.</exception>
+    private List<Claim> ClaimsIn(StoredIndex index)
+    {
+        List<Claim> claims = [];
+        foreach (PutOperation put in puts.Where(one => !one.KeepValue && !one.Adds))
+        {
+            ReadOnlyMemory<byte> id = map.Keys.IdOf(put.Key);
+            try
+            {
+                using JsonDocument json = SelectorRun.Parse(put.Value);
+                SelectorRun run = new(KeyText.Of(id), json.RootElement);
+                ReadOnlyMemory<byte>[] values = run.ValuesOf(
+                    index.Definition?.Selector ?? throw new FormatException("Its definition is malformed.")
+                );
+                if (map.Has(index.Id) || !run.HasUsedDefault)
+                {
+                    claims.AddRange(
+                        values.Where(value => !MapKeys.HasNull(value.Span)).Select(value => new Claim(id, value))
+                    );
+                }
+            }
+            catch (Exception reason) when (reason is not OutOfMemoryException)
+            {
+                throw IndexErrors.Misfit(map, index, KeyText.Of(id), reason);
+            }
+        }
+
+        return claims;
+    }
 
     /// <summary>
     /// Throws <c>UniqueViolationException</c> if an added value has another owner: another record of this commit, or a
     /// stored record that the commit does not write.
     /// </summary>
-    private async Task RequireFreeAsync(
-        IndexLayout index,
-        string form,
-        List<Claim> wanted,
-        Claim[] added,
-        CancellationToken ct
-    )
+    private async Task RequireFreeAsync(StoredIndex index, List<Claim> wanted, Claim[] added, CancellationToken ct)
     {
         ILookup<string, Claim> byValue = wanted.ToLookup(one => KeyText.Of(one.Value));
         List<KeyRange> written = refused.Written();
-        RangeQuery[] queries = Array.ConvertAll(added, one => new RangeQuery(map.Keys.Entries(form, one.Value.Span))
+        RangeQuery[] queries = Array.ConvertAll(added, one => new RangeQuery(map.Keys.Entries(index.Id, one.Value.Span))
         {
             Limit = 100,
         });

@@ -9,18 +9,12 @@ namespace Loom.Store.Records;
 /// </summary>
 /// <remarks>
 /// A query of an index must equal a filter over all records, or fail (rule X7). So the first step is read together with
-/// the index's "built" key and its pending marks, at one revision.
+/// the index's "built" key and its entries of unknown value, at one revision.
 /// </remarks>
 /// <param name="First">The first step. Its revision is that of the whole query.</param>
 /// <param name="Overlay">The corrections that the stored entries need, or null if there are none.</param>
 internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
 {
-    /// <summary>
-    /// The maximum number of records that were written without their index entries, all of which each query of that
-    /// index must read. With more, the index counts as not built until they are indexed.
-    /// </summary>
-    private const int MaxPending = 1000;
-
     /// <summary>
     /// Reads the first page of a query, through an index or, if <paramref name="index"/> is null, in the order of the
     /// keys.
@@ -107,32 +101,26 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             Revision = first.Revision,
             KeysOnly = true,
         };
-        RangeQuery pending = built with
-        {
-            Range = map.Keys.Pending(index.Id),
-            Limit = MaxPending + 1,
-            SkipsCount = true,
-        };
-        RangeResult[] read = await Scan.StepAsync(reader, first, [built, pending], consistency, ct)
+        RangeQuery unknown = built with { Range = map.Keys.Unknown(index.Id), Limit = 1, SkipsCount = true };
+        RangeResult[] read = await Scan.StepAsync(reader, first, [built, unknown], consistency, ct)
             .ConfigureAwait(false);
         RangeResult step = AtRevisionOf(first, read[0]);
-
-        // The entries of the earlier transactions rest on the old records, which a pending mark says are not indexed.
-        if (read[2].KeyValues.Count > 0 && reader.At is { Earlier.Written.IsEmpty: false })
-        {
-            throw reader.Transaction!.LeaveGroup();
-        }
 
         // A map that was never written has no definitions yet, and needs none.
         bool serves =
             read[1].KeyValues.Count > 0 || await IsEmptyAsync(reader, map, step.Revision, ct).ConfigureAwait(false);
-        if (!serves || read[2].KeyValues.Count > MaxPending)
+        if (!serves)
         {
             return null;
         }
 
+        if (read[2].KeyValues is [var entry])
+        {
+            throw IndexErrors.UnknownValue(map, index, entry.Key);
+        }
+
         IndexOverlay? overlay = await IndexOverlay
-            .ReadAsync(reader, map, index, read[2].KeyValues, step.Revision, ct)
+            .ReadAsync(reader, map, index, step.Revision, ct)
             .ConfigureAwait(false);
         return new(step, overlay);
     }
@@ -172,9 +160,7 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         {
             StoredIndex[] all = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
             stored = Array.Find(all, one => one.Id == index.Id);
-            RangeQuery marks = new(map.Keys.Pending(index.Id)) { CountOnly = true };
-            RangeResult pending = await store.RangeAsync(marks, ReadConsistency.Local, ct).ConfigureAwait(false);
-            if (stored is { IsBuilt: true } && pending.TotalCount <= MaxPending)
+            if (stored is { IsBuilt: true })
             {
                 return;
             }

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
@@ -16,7 +17,7 @@ namespace Loom.Store.Records;
 /// </remarks>
 internal sealed class KeyFormat
 {
-    public const char Separator = '\0';
+    public const char Separator = KeyPart.Separator;
 
     /// <summary>
     /// The character that follows <see cref="Separator"/>. A key with this character appended is the exclusive end of a

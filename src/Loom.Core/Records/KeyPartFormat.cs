@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Records;
 
 /// <summary>

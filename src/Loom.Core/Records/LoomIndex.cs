@@ -21,9 +21,6 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
     /// stored index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any other,
     /// call it once after you have added or changed an index. It is safe to repeat, and reads all records each time.
     /// </summary>
-    /// <remarks>
-    /// From its start on, a map object that lacks the index cannot write, unless a host has declared that map.
-    /// </remarks>
     /// <returns>How many records it had to index. That is 0 if the index was right.</returns>
     /// <exception cref="UniqueViolationException">
     /// The index is unique, and stored records share values. The exception lists all of them. The index is built all
@@ -42,11 +39,6 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
         IndexBuilder builder = new(store, Source.Map.Indexes, index);
         await definitions.DefineAsync(index, cancellationToken).ConfigureAwait(false);
         long indexed = await builder.BuildAsync(cancellationToken).ConfigureAwait(false);
-
-        if (builder.PendingFault is { } fault)
-        {
-            throw fault;
-        }
 
         // In a host, the previous definition of the index stays while older processes use it.
         if (!Source.Map.Indexes.IsDeclared)

@@ -6,7 +6,7 @@ namespace Loom;
 public partial class LoomMap<TKey, TValue>
 {
     /// <summary>
-    /// Deletes an index with all its entries now. From then on, writers need not have it. A running host that still
+    /// Deletes an index with all its entries now. A running host that still
     /// declares it builds it again, so in a deployment use <see cref="RemoveIndex"/>.
     /// </summary>
     /// <param name="name">The name of the index. This object need not have it.</param>
@@ -60,12 +60,12 @@ public partial class LoomMap<TKey, TValue>
     }
 
     /// <summary>
-    /// Says that this version of the application has given up a unique index. Call it in the constructor of a map that
+    /// Says that this version of the application has given up an index. Call it in the constructor of a map that
     /// you register with <c>AddMap</c>. Loom drops the index when the last server that declares it has stopped.
     /// </summary>
     /// <remarks>
-    /// Without this call, a version that lacks a unique index cannot write the map, because it may have forgotten the
-    /// index by mistake. An index that is not unique needs no call: just stop adding it.
+    /// Without this call, the store keeps an index that you no longer add, because another service may need it. A
+    /// unique one also goes on refusing duplicates.
     /// </remarks>
     /// <param name="name">The name that the index had.</param>
     protected void RemoveIndex(string name) => Layout.Indexes.Remove(name);

@@ -6,11 +6,10 @@ namespace Loom.Store.Records;
 /// Holds the indexes of one map object, without the types of its keys and values. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// <para>The store maintains the index entries, but it does not run a selector. So each put carries the record's values
-/// for all indexes that its map object has (<see cref="Carry"/>), and the store compares those indexes with the stored
-/// definitions (rule X6).</para>
+/// <para>The store keeps all indexes that it knows. Each put names those of its map object (<see cref="Required"/>), so
+/// that it cannot pass before they are defined (rule X6).</para>
 /// <para>Indexes are added while the map is set up. They are fixed from its first write on, so that all writes of one
-/// object carry the same indexes.</para>
+/// object name the same indexes.</para>
 /// </remarks>
 /// <param name="name">The name of the map.</param>
 /// <param name="timeout">How long a call may wait for other writers, or for the build of an index.</param>
@@ -22,9 +21,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     private readonly Lock gate = new();
     private readonly List<IndexLayout> all = [];
     private readonly HashSet<string> removed = [];
-    private readonly Dictionary<string, (Revision Created, DateTimeOffset Since)> unused = [];
     private volatile bool isFixed;
-    private long pendingSeen;
 
     public string Name => name;
 
@@ -37,7 +34,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     /// <summary>
     /// Whether a host has declared this map (<c>AddMap</c>). A declared map stands for a version of the application.
-    /// Its writes may lack the indexes of other versions, and its calls wait for an index that is being built.
+    /// Its indexes are built in the background, and its calls wait for that.
     /// </summary>
     public bool IsDeclared { get; private set; }
 
@@ -58,13 +55,6 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
             return all;
         }
-    }
-
-    /// <inheritdoc cref="IndexedValues.PendingSeen"/>
-    public long PendingSeen
-    {
-        get => Volatile.Read(ref pendingSeen);
-        set => Volatile.Write(ref pendingSeen, value);
     }
 
     /// <summary>Marks the map as declared by a host, and fixes its indexes.</summary>
@@ -111,34 +101,12 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     public bool Retires(StoredIndex stored) =>
         removed.Contains(stored.Name) || All.Any(own => own.Name == stored.Name && own.Id != stored.Id);
 
-    /// <summary>
-    /// Notes whether any running process declares a stored index, and returns for how long this map has seen none that
-    /// does.
-    /// </summary>
-    public TimeSpan UnusedFor(StoredIndex index, bool isUsed, DateTimeOffset now)
-    {
-        lock (gate)
-        {
-            if (isUsed)
-            {
-                unused.Remove(index.Id);
-                return TimeSpan.Zero;
-            }
-
-            if (unused.GetValueOrDefault(index.Id).Created != index.Created)
-            {
-                unused[index.Id] = (index.Created, now);
-            }
-
-            return now - unused[index.Id].Since;
-        }
-    }
-
-    /// <summary>Returns the bytes with which a put tells the store these indexed values of its record.</summary>
-    public ReadOnlyMemory<byte> Carry(IndexValues[] values) =>
-        values.Length == 0 && !IsDeclared
-            ? default(ReadOnlyMemory<byte>)
-            : IndexedValues.Write(IsDeclared ? IndexedWrite.Declared : IndexedWrite.Complete, values, PendingSeen);
+    /// <summary>The bytes with which a put tells the store that it relies on the indexes of this object.</summary>
+    public byte[] Required =>
+        field ??=
+            All.Count == 0
+                ? []
+                : IndexedValues.Write(IndexedWrite.Requires, [.. All.Select(index => new IndexValues(index.Id, []))]);
 
     /// <summary>Reads the indexes that the store has for this map.</summary>
     public async ValueTask<StoredIndex[]> ReadStoredAsync(Reader reader, CancellationToken ct)

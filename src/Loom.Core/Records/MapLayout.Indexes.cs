@@ -47,33 +47,15 @@ internal sealed partial class MapLayout<TKey, TValue>
     /// <summary>Returns whether a stored value has an older version than the map, so that a read upgrades it.</summary>
     public bool IsOlder(ReadOnlyMemory<byte> stored) => Version > 1 && RecordVersion.Split(stored).Version < Version;
 
-    /// <summary>Parses a record. Its depth needs no limit here, because the map's serializer has accepted it.</summary>
-    private static JsonDocument Parse(ReadOnlyMemory<byte> json) =>
-        JsonDocument.Parse(json, new() { MaxDepth = int.MaxValue });
-
     /// <summary>Returns whether a stored value has exactly these values in an index.</summary>
     private static bool HasValues(IndexLayout index, string id, ReadOnlyMemory<byte> stored, IndexValues values)
     {
-        try
-        {
-            using JsonDocument json = Parse(RecordVersion.Split(stored).Value);
-            SelectorRun run = new(id, json.RootElement);
-            return IndexBatch.AreSame(values, new(index.Id, run.ValuesOf(index.Definition.Selector)));
-        }
-        catch (Exception otherShape)
-            when (otherShape
-                    is JsonException
-                        or KeyNotFoundException
-                        or InvalidOperationException
-                        or FormatException
-                        or OverflowException
-            )
-        {
-            return false;
-        }
+        ReadOnlyMemory<byte>[] own = index.Definition.ValuesOf(KeyText.Bytes(id), stored, out Exception? misfit);
+        return misfit is null && IndexBatch.AreSame(values, new(index.Id, own));
     }
 
     /// <summary>Returns the values in each index of a record that this process has just serialized.</summary>
+    /// <remarks>The store computes them again, but only this process can compare them with its own code.</remarks>
     private IndexValues[] IndexedValuesOf(string id, byte[] bytes)
     {
         IReadOnlyList<IndexLayout> indexes = Indexes.All;
@@ -82,7 +64,7 @@ internal sealed partial class MapLayout<TKey, TValue>
             return [];
         }
 
-        using JsonDocument json = Parse(bytes);
+        using JsonDocument json = SelectorRun.Parse(bytes);
         IndexValues[] indexed = new IndexValues[indexes.Count];
         for (int i = 0; i < indexed.Length; i++)
         {

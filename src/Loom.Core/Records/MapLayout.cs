@@ -138,7 +138,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         {
             Lease = lease ?? LeaseId.None,
             KeepLease = lease is null && Updates.KeepsLease(next.Basis, old),
-            IndexedValues = Indexes.Carry(next.Indexed),
+            IndexedValues = Indexes.Required,
         };
     }
 

@@ -12,14 +12,12 @@ internal static class OldEntries
 
     /// <summary>Reads the old records whose entries <paramref name="written"/> does not know yet.</summary>
     /// <param name="reader">The reader of the transaction. These reads add no condition to it.</param>
-    /// <param name="index">The index, or null for the order of the keys.</param>
     /// <param name="written">The entries of the writes.</param>
     /// <param name="ct">Stops the reading.</param>
     /// <returns>The same entries with all of <see cref="WrittenEntries.Removed"/>, or null if the old records cannot tell
     /// them.</returns>
     public static async ValueTask<WrittenEntries?> TryReadAsync(
         Reader reader,
-        IndexLayout? index,
         WrittenEntries written,
         CancellationToken ct
     )
@@ -34,12 +32,17 @@ internal static class OldEntries
         {
             foreach (KeyRange[] some in written.Unread.Chunk(RecordsInRequest))
             {
-                RangeQuery[] queries = Array.ConvertAll(some, key => new RangeQuery(key) { KeysOnly = index is null });
+                RangeQuery[] queries = Array.ConvertAll(some, key => new RangeQuery(key)
+                {
+                    KeysOnly = written.Index is null,
+                });
                 RangeResult[] read = await reader
                     .Unprotected()
                     .RangesAsync(queries, ReadConsistency.Local, ct)
                     .ConfigureAwait(false);
-                removed.AddRange(read.SelectMany(one => one.KeyValues).SelectMany(EntriesOf));
+                removed.AddRange(
+                    read.SelectMany(one => one.KeyValues).SelectMany(old => written.EntriesOf(old.Key, old.Value))
+                );
             }
         }
         catch (LoomException error) when (IsUnreadable(error))
@@ -49,13 +52,9 @@ internal static class OldEntries
         }
 
         return written.WithRemoved([.. removed]);
-
-        byte[][] EntriesOf(KeyValue record) =>
-            index is null ? [record.Key.ToArray()] : written.EntriesOf(record.Key, index.ValuesOf(record));
     }
 
     /// <summary>Returns whether an error means that this caller cannot learn the entries of an old record.</summary>
     public static bool IsUnreadable(LoomException error) =>
-        IndexLayout.HasNoValues(error)
-        || error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.Corruption or LoomErrorCode.PermissionDenied;
+        error.Code is LoomErrorCode.Corruption or LoomErrorCode.PermissionDenied;
 }

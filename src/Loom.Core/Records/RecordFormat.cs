@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Values;
 
 namespace Loom.Store.Records;

@@ -23,5 +23,5 @@ internal sealed class EarlierEntries(WrittenEntries written, KeyRange range)
     public bool Explains(KeyRange read) =>
         range.Contains(read.Start.Span)
         || read == range
-        || (written.Index is { } index && read == written.Keys.Pending(index));
+        || (written.Index is { } index && read == written.Keys.Unknown(index));
 }

@@ -59,19 +59,18 @@ internal sealed class EarlierWrites
     }
 
     /// <summary>Returns the entries that the writes of the group will make in an index.</summary>
-    /// <param name="map">The map.</param>
-    /// <param name="index">The id of the index, or null for the order of the keys.</param>
+    /// <param name="none">The index, without any entries.</param>
     /// <param name="revision">The revision at which the caller would read the old records.</param>
     /// <returns>The entries, or null if only the store can know them, or the group has no revision yet.</returns>
-    public WrittenEntries? TryGetEntries(MapKeys map, string? index, long revision)
+    public WrittenEntries? TryGetEntries(WrittenEntries none, long revision)
     {
         // The states of the indexes, their entries and the records lie in this order.
-        KeyRange whole = new(map.IndexStates.Start, map.Records.End);
+        KeyRange whole = new(none.Keys.IndexStates.Start, none.Keys.Records.End);
         lock (gate)
         {
             bool isKnown =
                 revision != 0 && revision == Revision && !otherWrites.Exists(written => written.Overlaps(whole));
-            return isKnown ? plainWrites.EntriesAfter(new(map, index), plainWrites.Count) : null;
+            return isKnown ? plainWrites.EntriesAfter(none, plainWrites.Count) : null;
         }
     }
 

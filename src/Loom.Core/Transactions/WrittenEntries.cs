@@ -13,7 +13,8 @@ namespace Loom.Store.Transactions;
 /// </remarks>
 /// <param name="Keys">The map.</param>
 /// <param name="Index">The id of the index. With null, the key of each record is its only entry.</param>
-internal sealed record WrittenEntries(MapKeys Keys, string? Index)
+/// <param name="Definition">The definition of that index.</param>
+internal sealed record WrittenEntries(MapKeys Keys, string? Index = null, IndexDefinition? Definition = null)
 {
     /// <summary>How many writes of its list this value includes, or -1 if one of them was not known yet.</summary>
     public int Position { get; init; }
@@ -30,7 +31,7 @@ internal sealed record WrittenEntries(MapKeys Keys, string? Index)
     /// <summary>Whether each written record is known by its key, with its new entries.</summary>
     public bool NamesAllRecords => DeletedRanges.IsEmpty && Unindexed.IsEmpty;
 
-    /// <summary>The keys of the records whose last put has no values for this index.</summary>
+    /// <summary>The keys of the records whose last put keeps or increments the stored value, so that it must be read.</summary>
     public ImmutableHashSet<KeyRange> Unindexed { get; private init; } = [];
 
     /// <summary>Whether no record of the map was written.</summary>
@@ -62,9 +63,16 @@ internal sealed record WrittenEntries(MapKeys Keys, string? Index)
     /// <summary>Returns a copy that knows the stored entries of all records of <see cref="Unread"/>.</summary>
     public WrittenEntries WithRemoved(byte[][] entries) => this with { Removed = Removed.Union(entries), Unread = [] };
 
-    /// <summary>Returns the keys of the entries that a record has for its indexed values.</summary>
-    public byte[][] EntriesOf(ReadOnlyMemory<byte> record, IndexValues values) =>
-        [.. values.Values.Select(value => Keys.Entry(values.Index, value.Span, Keys.IdOf(record).Span))];
+    /// <summary>Returns the keys of the entries that the store makes for a record. A value that it refuses has none.</summary>
+    public byte[][] EntriesOf(ReadOnlyMemory<byte> record, ReadOnlyMemory<byte> stored)
+    {
+        ReadOnlyMemory<byte> id = Keys.IdOf(record);
+        return Definition is null
+            ? [record.ToArray()]
+            : Array.ConvertAll(Definition.ValuesOf(id.Span, stored, out _), value =>
+                Keys.Entry(Index!, value.Span, id.Span)
+            );
+    }
 
     private WrittenEntries After(Operation write) =>
         write is PutOperation put ? AfterPut(put) : AfterDelete(((DeleteOperation)write).Range);
@@ -72,14 +80,9 @@ internal sealed record WrittenEntries(MapKeys Keys, string? Index)
     private WrittenEntries AfterPut(PutOperation put)
     {
         KeyRange record = KeyRange.Single(put.Key);
-        if (Index is null)
+        if (Index is null || !(put.KeepValue || put.Adds))
         {
-            return With(record, [put.Key.ToArray()]);
-        }
-
-        if (IndexedValues.Read(put.IndexedValues)?.Indexes.Find(Index) is { } values)
-        {
-            return With(record, EntriesOf(put.Key, values));
+            return With(record, EntriesOf(put.Key, put.Value));
         }
 
         return this with

@@ -63,7 +63,15 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         if (command is not null && AuditChange.Of(command, batch) is { } change)
         {
             // The keys of an import were changed in etcd, at other revisions than the entry's.
-            Add(entry.Index, entry.ClusterTime, batch.Revision, change, batch.SetsImport ? [] : batch.Span, entry.Part);
+            // Index entries are left out, because their keys hold values.
+            Add(
+                entry.Index,
+                entry.ClusterTime,
+                batch.Revision,
+                change,
+                batch.SetsImport ? [] : batch.Requested,
+                entry.Part
+            );
         }
     }
 

@@ -1,6 +1,3 @@
-using System.Text;
-using Loom.Platform;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 
@@ -17,25 +14,13 @@ internal static class EraseTarget
 
     /// <summary>
     /// Returns the revision at which to compact, so that erasing the compacted data leaves none of the deleted values
-    /// in the files. It walks all live keys in memory, and may read from the disk.
+    /// in the files. It may read from the disk.
     /// </summary>
     /// <param name="state">The state of this replica.</param>
     /// <param name="asked">The revision that the caller has named, or 0 for the current one.</param>
     /// <param name="mark">The revision of the erase's own write, which deletes nothing.</param>
-    /// <exception cref="LoomException">InvalidRequest: an index may still hold old values.</exception>
     public static long Of(StateGeneration state, long asked, long mark)
     {
-        PendingSearch search = default;
-        state.View.Visit(KeyRange.All, 0, ref search);
-        if (search.Map is { } map)
-        {
-            throw new LoomException(
-                LoomErrorCode.InvalidRequest,
-                $"Records of the map {map} are not indexed yet, so its indexes may still hold their old values. Nothing was erased. "
-                    + $"Start the application that has the indexes, and wait until this shows no pending record: loom map indexes {ShellWord.Of(map)}. Then erase again."
-            );
-        }
-
         // A compaction keeps the tombstones of its own revision, with the names of their keys.
         long revision = asked > 0 ? Math.Max(asked, state.CompactRevision) : mark;
         while (revision < mark && Deletes(state.Records, revision))
@@ -61,28 +46,5 @@ internal static class EraseTarget
         }
 
         return false;
-    }
-
-    /// <summary>
-    /// A key visitor that finds the first typed map with a record that one of the map's secondary indexes does not
-    /// include yet.
-    /// </summary>
-    private struct PendingSearch : IKeyVisitor
-    {
-        public string? Map { get; private set; }
-
-        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
-        {
-            if (
-                key.IndexOf("/i/.pending/"u8) is > 0 and int at
-                && MapKeys.PartOf(key, out int length) == MapPart.Derived
-                && length == at
-            )
-            {
-                Map = Encoding.UTF8.GetString(key[..at]);
-            }
-
-            return Map is null;
-        }
     }
 }

@@ -22,7 +22,8 @@ internal sealed class FirstTries(TimeSpan timeout)
     /// more work than its size, and thousands must be under way between distant datacenters.
     /// </summary>
     public static string? UserOf(Command command) =>
-        command is PutCommand { Put: { IndexedValues.IsEmpty: true, IncludePrevious: false, ReadsRecord: false } }
+        command is PutCommand { Put: { IncludePrevious: false, ReadsRecord: false } put }
+        && MapKeys.PartOf(put.Key.Span, out _) == MapPart.None
             ? null
             : command.Caller?.User;
 

@@ -124,7 +124,20 @@ internal static class Authorization
     private static bool IsPermitted(PutOperation put, Grants grants) =>
         grants.MayWrite(KeyRange.Single(put.Key))
         && (!(put.IncludePrevious || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
-        && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number));
+        && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number))
+        && MayDefine(put.Key, grants);
+
+    /// <summary>An index reads all records of its map, and writes and deletes entries. So its definer must be allowed to.</summary>
+    private static bool MayDefine(ReadOnlyMemory<byte> key, Grants grants)
+    {
+        if (MapKeys.PartOf(key.Span, out int nameLength) != MapPart.IndexState)
+        {
+            return true;
+        }
+
+        MapKeys map = new(key[..nameLength]);
+        return grants.MayRead(map.Records) && grants.MayWrite(map.Derived);
+    }
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>
         grants.MayWrite(delete.Range) && (!delete.IncludePrevious || grants.MayRead(delete.Range));

@@ -3,7 +3,7 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Stages the writes that maintain the indexes of maps: entries, lists and pending marks. Only the applier uses it.
+/// Stages the writes that maintain the indexes of maps: entries, lists and states. Only the applier uses it.
 /// </summary>
 /// <remarks>
 /// Each write must look up its key, which usually misses the processor's cache. So the writes are gathered first and

@@ -14,24 +14,19 @@ internal sealed class IndexDrops(StagedView state)
     /// <summary>How many more bytes of tombstones the command stages. It starts at about 10,000 short keys.</summary>
     private long room = 2 << 20;
 
-    /// <summary>Deletes the states of a dropped index, and its next entries and pending marks.</summary>
+    /// <summary>Deletes the states of a dropped index, and its next entries.</summary>
     /// <param name="keys">The key layout of the map.</param>
     /// <param name="index">The id of the index.</param>
     /// <param name="isLastIndex">True if the map has no index left, so that the records' lists go too. Otherwise they
     /// still name the entries, which does no harm because each entry is looked up.</param>
     public void Step(MapKeys keys, string index, bool isLastIndex)
     {
-        // These must not wait for room, or a new definition would count as built.
+        // This must not wait for room, or a new definition would count as built.
         state.Delete(KeyRange.Single(keys.State(index, MapKeys.Built)));
-        state.Delete(KeyRange.Single(keys.State(index, MapKeys.Enforced)));
         bool isDone = DeleteFirst(KeyRange.Prefix(keys.State(index, "")));
-        KeyRange[] derived = isLastIndex ? [keys.Derived] : [keys.Entries(index), keys.Pending(index)];
-        foreach (KeyRange range in derived)
-        {
-            isDone &= DeleteFirst(range);
-        }
+        isDone &= DeleteFirst(isLastIndex ? keys.Derived : keys.Entries(index));
 
-        // No put can bring values for an index whose id nearly fills a key, so it has no entries that could be left.
+        // An index whose id nearly fills a key has no selector, and so no entries that could be left.
         byte[] mark = keys.State(index, MapKeys.Dropping);
         if (!isDone && mark.Length <= OperationLimits.MaxKeyBytes)
         {
@@ -52,7 +47,6 @@ internal sealed class IndexDrops(StagedView state)
         )
         {
             state.Delete(keys.Entries(index));
-            state.Delete(keys.Pending(index));
             state.Delete(mark);
         }
     }

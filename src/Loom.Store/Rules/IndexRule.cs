@@ -9,8 +9,8 @@ namespace Loom.Store.Rules;
 /// <remarks>
 /// <para>It runs after the command has staged all its own writes, and adds the changes of the index entries to the same
 /// revision. So two records can swap a unique value in one transaction.</para>
-/// <para>It looks only at keys, which are in memory. So it never waits for a disk, and no damaged record can stop
-/// it.</para>
+/// <para>It looks only at keys and at the command's own values, which are in memory. So it never waits for a disk, and
+/// no damaged record can stop it.</para>
 /// </remarks>
 internal static class IndexRule
 {
@@ -28,6 +28,7 @@ internal static class IndexRule
         }
 
         state.Derived.Discard();
+        state.Batch.BeginDerived();
 
         // The maps are kept in a list, so that every member stages their entries in the same order.
         List<MapChanges> maps = [];

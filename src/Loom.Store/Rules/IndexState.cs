@@ -5,17 +5,16 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// One secondary index of a map, as apply sees it. <see cref="MapKeys"/> explains the states "built" and "enforced".
+/// One secondary index of a map, as apply sees it. <see cref="MapKeys"/> explains its keys.
 /// </summary>
-internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isEnforced)
+internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, string? definition)
 {
     public string Id => id;
 
-    public string Name { get; } = IndexDefinition.NameOf(id);
-
     public bool IsBuilt => isBuilt;
 
-    public bool IsEnforced => isEnforced;
+    /// <summary>The selector, or null if the keys only look like those of an index. Only a put needs it.</summary>
+    public IndexSelector? Selector => field ??= Parse(Encoding.UTF8.GetBytes(definition ?? ""));
 
     public bool IsUnique { get; } = IndexDefinition.IsUniqueId(id);
 
@@ -23,8 +22,6 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isE
     public byte[] IdBytes { get; } = Encoding.UTF8.GetBytes(id);
 
     public byte[] EntryPrefix { get; } = keys.EntryPrefix(id);
-
-    public byte[] PendingPrefix { get; } = keys.Pending(id, []);
 
     /// <summary>Returns the indexes of a map, in the order of the keys of their definitions.</summary>
     /// <param name="keys">The key layout of the map.</param>
@@ -43,8 +40,13 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isE
                 keys,
                 one.Index,
                 ofIndex[one.Index].Contains(MapKeys.Built),
-                ofIndex[one.Index].Contains(MapKeys.Enforced)
+                ofIndex[one.Index]
+                    .FirstOrDefault(state => state.StartsWith(MapKeys.Copy, StringComparison.Ordinal))
+                    ?[MapKeys.Copy.Length..]
             ),
         ];
     }
+
+    private IndexSelector? Parse(byte[] json) =>
+        IndexDefinition.Matches(id, json) ? IndexDefinition.Read(json)?.Selector : null;
 }

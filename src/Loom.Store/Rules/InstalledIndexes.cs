@@ -16,7 +16,7 @@ internal sealed class InstalledIndexes(StagedView state)
     /// </summary>
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>Roughly the bytes that the objects of one map or one index take, besides their keys.</summary>
+    /// <summary>Roughly the bytes that the objects of one map take, besides its indexes.</summary>
     private const int OverheadBytes = 256;
 
     private readonly Dictionary<ReadOnlyMemory<byte>, (IndexState[] Indexes, long Work)> byMap = new(
@@ -56,9 +56,8 @@ internal sealed class InstalledIndexes(StagedView state)
         IndexState[] indexes = found.Count == 0 ? [] : IndexState.ReadAll(keys, found, state.Meter);
         byMap.Add(keys.Name, (indexes, state.Meter.Used - usedBefore));
 
-        // An index holds its id as text and as bytes, and two prefixes that contain it.
-        bytes +=
-            OverheadBytes + keys.Name.Length + indexes.Sum(index => OverheadBytes + (5L * index.PendingPrefix.Length));
+        // The charge includes the objects that were made from the keys.
+        bytes += OverheadBytes + keys.Name.Length + state.Meter.Used - usedBefore;
         if (bytes > MaxBytes)
         {
             Forget();

@@ -9,6 +9,9 @@ namespace Loom.Store.Rules;
 /// </summary>
 internal sealed class MapChanges(MapKeys keys, StagedView state)
 {
+    /// <summary>The max number of a map's indexes. One version of an application has 16, and several may run.</summary>
+    public const int MaxIndexes = 64;
+
     private readonly List<ReadOnlyMemory<byte>> records = [];
     private readonly List<string> dropped = [];
     private readonly List<string> defined = [];
@@ -37,7 +40,17 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
     /// <param name="drops">The drops of indexes in all maps of the command. The first map that needs it sets it.</param>
     public LoomErrorCode Complete(bool mayRefuse, ref IndexDrops? drops)
     {
+        if (defined.Count > 0 && !defined.TrueForAll(TryCopyDefinition))
+        {
+            return LoomErrorCode.RequestTooLarge;
+        }
+
         IndexState[] indexes = ReadIndexes();
+        if (defined.Count > 0 && indexes.Length > MaxIndexes)
+        {
+            return LoomErrorCode.OutdatedMap;
+        }
+
         if (writesDerived && indexes.Length > 0 && mayRefuse)
         {
             return LoomErrorCode.OutdatedMap;
@@ -69,6 +82,30 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
 
         state.Derived.Flush();
         return entries.CheckUnique();
+    }
+
+    /// <summary>
+    /// Copies a new definition into a key, where apply finds it without reading a disk. Returns false if it is too long.
+    /// </summary>
+    private bool TryCopyDefinition(string index)
+    {
+        if (
+            !state.Batch.TryFind(keys.Definition(index), out Change put)
+            || !IndexDefinition.Matches(index, put.Value.Span)
+        )
+        {
+            return true;
+        }
+
+        byte[] copy = [.. keys.State(index, MapKeys.Copy), .. put.Value.Span];
+        if (copy.Length > OperationLimits.MaxKeyBytes)
+        {
+            return false;
+        }
+
+        state.Derived.PutIfAbsent(copy, default);
+        state.Derived.Flush();
+        return true;
     }
 
     /// <summary>Returns the indexes that the map has after the command.</summary>

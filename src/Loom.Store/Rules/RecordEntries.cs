@@ -7,8 +7,7 @@ namespace Loom.Store.Rules;
 /// <summary>Updates the index entries of the records that a command has written (<see cref="IndexRule"/>).</summary>
 /// <remarks>
 /// Each record has one key that lists its entries. The old entries are found in that list, and never computed from the
-/// old value. So they are deleted even if the selector has changed, or if the record is deleted by a caller that knows
-/// nothing of indexes.
+/// old value. So apply need not read that value from a disk.
 /// </remarks>
 /// <param name="keys">The key layout of the map.</param>
 /// <param name="indexes">The map's indexes after the command.</param>
@@ -29,6 +28,7 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     private const int EntryOverheadBytes = 128;
 
     private readonly List<NewUniqueValue> toCheck = [];
+    private readonly RecordValues[] computed = new RecordValues[indexes.Length];
 
     // The new list of the current record: the id and the values of each index in which it has any.
     private readonly List<ReadOnlyMemory<byte>> listParts = [];
@@ -44,15 +44,27 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     public LoomErrorCode Update(ReadOnlyMemory<byte> record)
     {
         ReadOnlyMemory<byte> id = keys.IdOf(record);
-        IndexedValues? next = state.TryGetHead(record, out _) ? state.IndexedValuesOf(record) : null;
-        if (next is { } put && Admit(put) is not 0 and var refusal)
+        bool exists = state.TryGetHead(record, out _);
+        IndexedValues put = exists ? state.IndexedValuesOf(record) : default;
+        if (!AreDefined(put.Indexes))
         {
-            return refusal;
+            return LoomErrorCode.IndexNotBuilt;
         }
 
         if (indexes.Length == 0)
         {
             return 0;
+        }
+
+        Array.Clear(computed);
+        bool isWritten = state.Batch.TryFind(record, out Change change);
+        if (
+            exists
+            && isWritten
+            && RecordValues.Compute(indexes, id.Span, change.Value, state.Meter, computed) is not 0 and var refusal
+        )
+        {
+            return refusal;
         }
 
         byte[] listPrefix = keys.ListPrefix(id.Span);
@@ -61,10 +73,19 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         ChargeSearches(had);
         listParts.Clear();
         long entriesBytes = 0;
-        foreach (IndexState index in indexes)
+        for (int i = 0; i < indexes.Length; i++)
         {
+            IndexState index = indexes[i];
             _ = had.TryFind(index.IdBytes, out ReadOnlyMemory<byte> old);
-            ReadOnlyMemory<byte> now = Update(index, id, old, next);
+            bool isNamed = put.Indexes.TryFind(index.IdBytes, out ReadOnlyMemory<byte> ofBuild);
+            ReadOnlyMemory<byte> now = old;
+            if (isWritten || isNamed)
+            {
+                now = isWritten ? computed[i].Packed : ofBuild;
+                DeleteGone(index, id, old, now);
+                Add(index, id, now, mustBeFree: isWritten && MustBeFree(index, computed[i], isNamed));
+            }
+
             if (!now.IsEmpty)
             {
                 listParts.Add(index.IdBytes);
@@ -96,17 +117,17 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
             }
         }
 
-        // A record that has no entries yet, or outdated ones, may have the same value.
-        foreach (IGrouping<IndexState, NewUniqueValue> ofIndex in toCheck.GroupBy(one => one.Index))
-        {
-            if (!ofIndex.Key.IsBuilt || HasUnseenPending(ofIndex.Key, ofIndex.Min(one => one.PendingSeen)))
-            {
-                return LoomErrorCode.IndexNotBuilt;
-            }
-        }
-
-        return 0;
+        // A record that has no entries yet may have the same value.
+        return toCheck.Exists(one => !one.Index.IsBuilt) ? LoomErrorCode.IndexNotBuilt : 0;
     }
+
+    /// <summary>
+    /// Returns whether no other record may have the new values of a record. A writer that has not asked for the index
+    /// may be an old server, which must be able to go on. So it is not stopped by a build, or by the default of a member
+    /// that it does not know, which all its records share.
+    /// </summary>
+    private static bool MustBeFree(IndexState index, RecordValues values, bool isRequired) =>
+        index.IsUnique && (isRequired || (index.IsBuilt && !values.HasDefault));
 
     private static long BytesOfEntries(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> values)
     {
@@ -123,66 +144,17 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     private void ChargeSearches(in IndexList list) =>
         state.Meter.Charge((long)indexes.Length * list.Count * WorkMeter.VisitBytes);
 
-    private LoomErrorCode Admit(IndexedValues put)
+    private bool AreDefined(IndexList named)
     {
-        ChargeSearches(put.Indexes);
+        ChargeSearches(named);
         int known = 0;
         foreach (IndexState index in indexes)
         {
-            if (put.Indexes.TryFind(index.IdBytes, out _))
-            {
-                known++;
-            }
-            else if (!MayLack(put.Kind, index))
-            {
-                return LoomErrorCode.OutdatedMap;
-            }
+            state.Meter.Charge(WorkMeter.VisitBytes + index.IdBytes.Length);
+            known += named.TryFind(index.IdBytes, out _) ? 1 : 0;
         }
 
-        return known < put.Indexes.Count ? LoomErrorCode.IndexNotBuilt : 0;
-    }
-
-    private static bool MayLack(IndexedWrite kind, IndexState index) =>
-        kind is IndexedWrite.Correction or IndexedWrite.Reindex || (kind == IndexedWrite.Declared && !index.IsEnforced);
-
-    /// <summary>
-    /// Updates the entries of one typed record in one secondary index, and returns the values under which it is indexed
-    /// afterwards, as <see cref="PackedParts"/>.
-    /// </summary>
-    /// <param name="index">The index.</param>
-    /// <param name="id">The record's id.</param>
-    /// <param name="old">The values that the record's list has for this index.</param>
-    /// <param name="put">The indexed values that the record's put has brought, or null if the record is
-    /// deleted.</param>
-    private ReadOnlyMemory<byte> Update(
-        IndexState index,
-        ReadOnlyMemory<byte> id,
-        ReadOnlyMemory<byte> old,
-        IndexedValues? put
-    )
-    {
-        byte[] mark = [.. index.PendingPrefix, .. id.Span];
-        state.Meter.Charge(mark.Length);
-        ReadOnlyMemory<byte> next = default;
-        if (put is { } brought && !brought.Indexes.TryFind(index.IdBytes, out next))
-        {
-            // The old entries stay until the record is indexed. Most writes keep them, and their values stay taken.
-            if (brought.Kind != IndexedWrite.Reindex)
-            {
-                state.Derived.Put(Checked(mark));
-            }
-
-            return old;
-        }
-
-        state.Derived.Delete(mark);
-        DeleteGone(index, id, old, next);
-        foreach (ReadOnlyMemory<byte> value in new PackedParts(next))
-        {
-            Add(index, id, value, put!.Value);
-        }
-
-        return next;
+        return known >= named.Count;
     }
 
     /// <summary>
@@ -215,19 +187,21 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     }
 
     /// <summary>
-    /// Adds the entry for a record's value to a secondary index, unless it exists. Even a value that the record had
+    /// Adds the entries for a record's values to a secondary index, unless they exist. Even a value that the record had
     /// before may lack its entry, because the index may have been dropped and defined again.
     /// </summary>
-    private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> value, in IndexedValues put)
+    private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> values, bool mustBeFree)
     {
-        byte[] entry = MapKeys.EntryAfter(index.EntryPrefix, value.Span, id.Span);
-        bool mustBeFree = index.IsUnique && put.Kind != IndexedWrite.Reindex && !MapKeys.HasNull(value.Span);
-        if (mustBeFree && !state.TryGetHead(entry, out _))
+        foreach (ReadOnlyMemory<byte> value in new PackedParts(values))
         {
-            toCheck.Add(new(index, value, id, put.PendingSeen));
-        }
+            byte[] entry = MapKeys.EntryAfter(index.EntryPrefix, value.Span, id.Span);
+            if (mustBeFree && !MapKeys.HasNull(value.Span) && !state.TryGetHead(entry, out _))
+            {
+                toCheck.Add(new(index, value));
+            }
 
-        state.Derived.PutIfAbsent(Checked(entry), id);
+            state.Derived.PutIfAbsent(Checked(entry), id);
+        }
     }
 
     private void ReplaceList(byte[]? old, byte[] prefix)
@@ -259,53 +233,9 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         return key;
     }
 
-    /// <summary>
-    /// Returns whether another record already has this value in a unique index. While a deployment changes a unique
-    /// index, the old servers still write into its old form, which has the same name. So the value must be free in
-    /// both.
-    /// </summary>
-    private bool IsTaken(NewUniqueValue wanted)
-    {
-        string name = wanted.Index.Name;
-        state.Meter.Charge((long)indexes.Length * (WorkMeter.VisitBytes + name.Length));
-        foreach (IndexState index in indexes.Where(one => one.IsUnique && one.Name == name))
-        {
-            byte[] own = keys.Entry(index.Id, wanted.Value.Span, wanted.Id.Span);
-            if (
-                state
-                    .Keys(keys.Entries(index.Id, wanted.Value.Span), limit: 2)
-                    .Exists(key => !key.Span.SequenceEqual(own))
-            )
-            {
-                return true;
-            }
-        }
+    /// <summary>Returns whether a value of a unique index has another entry besides the one that was just added.</summary>
+    private bool IsTaken(NewUniqueValue wanted) =>
+        state.Keys(keys.Entries(wanted.Index.Id, wanted.Value.Span), limit: 2).Count > 1;
 
-        return false;
-    }
-
-    /// <summary>
-    /// Returns whether an enforced index lacks records that were written without it after the revision
-    /// <paramref name="seen"/>, which the writer has checked. Those are then only a few, written by an operator. Before
-    /// the index is enforced they do not count, because old servers add them all the time, and the new servers would
-    /// never get a write through.
-    /// </summary>
-    private bool HasUnseenPending(IndexState index, long seen) =>
-        index.IsEnforced
-        && !CompareRule.Holds(
-            new Compare(
-                keys.Pending(index.Id),
-                CompareTarget.Mod,
-                CompareOperator.Less,
-                Math.Clamp(seen, 0, long.MaxValue - 1) + 1
-            ),
-            state
-        );
-
-    private readonly record struct NewUniqueValue(
-        IndexState Index,
-        ReadOnlyMemory<byte> Value,
-        ReadOnlyMemory<byte> Id,
-        long PendingSeen
-    );
+    private readonly record struct NewUniqueValue(IndexState Index, ReadOnlyMemory<byte> Value);
 }

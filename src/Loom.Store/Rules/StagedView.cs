@@ -39,7 +39,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     /// <summary>The size of the state before the entry, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
     public long StateBytes { get; set; }
 
-    /// <summary>The entry's puts that have brought values for indexes, in their order.</summary>
+    /// <summary>The entry's puts that name indexes, in their order.</summary>
     public List<PutOperation> IndexedPuts { get; } = [];
 
     /// <summary>The indexes that each map has before the entry.</summary>
@@ -305,7 +305,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
             }
         }
 
-        return indexedValues.GetValueOrDefault(key, IndexedValues.None);
+        return indexedValues.GetValueOrDefault(key);
     }
 
     /// <summary>Returns the first live keys of a range, taking the staged changes into account.</summary>

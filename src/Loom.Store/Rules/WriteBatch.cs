@@ -29,6 +29,7 @@ internal sealed class WriteBatch
     // The keys in order. It is filled only when a look-up of a range needs it.
     private readonly SortedSet<ReadOnlyMemory<byte>> ordered = new(ByteOrder.Instance);
     private int sorted;
+    private int? firstDerived;
     private long? importedRevision;
 
     /// <summary>Counts the work of the command, alike on every replica (rule S12).</summary>
@@ -91,10 +92,17 @@ internal sealed class WriteBatch
         BeginRevision = revision;
     }
 
+    /// <summary>The changes that the command itself has asked for, without the index entries that follow from them.</summary>
+    public ReadOnlySpan<Change> Requested => Span[..(firstDerived ?? changes.Count)];
+
+    /// <summary>Notes that all further changes only keep indexes.</summary>
+    public void BeginDerived() => firstDerived = changes.Count;
+
     /// <summary>Drops all that is staged, for example because the entry is refused.</summary>
     public void Discard()
     {
         changes.Clear();
+        firstDerived = null;
         leases.Clear();
         ordered.Clear();
 

@@ -1,4 +1,3 @@
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
@@ -21,12 +20,7 @@ internal sealed class IndexContractTests : ContractFixture
             t.Insert(map, 2, "b");
         });
         await Store.DeleteAsync($"{map.Name}/r/{1:d20}");
-        await Store.PutAsync(
-            new PutOperation(Bytes($"{map.Name}/r/{2:d20}"), Bytes("\"c\""))
-            {
-                IndexedValues = IndexedValues.Correction,
-            }
-        );
+        await Store.PutAsync(new PutOperation(Bytes($"{map.Name}/r/{2:d20}"), Bytes("\"c\"")));
 
         Assert.That((await byText.EqualTo("c").FirstOrDefaultAsync())?.Key, Is.EqualTo(2));
         Assert.That(await byText.CountAsync(), Is.EqualTo(1));

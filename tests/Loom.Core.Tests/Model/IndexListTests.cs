@@ -13,7 +13,7 @@ internal sealed class IndexListTests
         byte[] bytes = IndexList.Write([], [first, new("é", [])]);
 
         IndexList list = IndexList.Read(bytes)!.Value;
-        Assert.That((list.Count, list.ValueCount), Is.EqualTo((2, 3)));
+        Assert.That(list.Count, Is.EqualTo(2));
         Assert.That(
             list.Find("tags")!.Values.Select(value => value.ToArray()),
             Is.EqualTo(first.Values.Select(value => value.ToArray()))

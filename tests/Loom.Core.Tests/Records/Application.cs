@@ -26,7 +26,7 @@ internal sealed class Application(IHost host) : IAsyncDisposable
         return new(host);
     }
 
-    /// <summary>Waits until the stored indexes are these. Each is its name, and then "built" and "enforced" if it is so.</summary>
+    /// <summary>Waits until the stored indexes are these. Each is its name, and then "built" if it is so.</summary>
     public static Task UntilIndexesAsync(ILoomStore store, params string[] expected) =>
         Wait.UntilAsync(() => Describe(store).SequenceEqual(expected), () => string.Join(", ", Describe(store)));
 
@@ -50,9 +50,7 @@ internal sealed class Application(IHost host) : IAsyncDisposable
         store.Local().Range(new MapKeys("users").Processes).KeyValues.Count;
 
     private static IEnumerable<string> Describe(ILoomStore store) =>
-        IndexesOf(store)
-            .Select(one => $"{one.Name}{(one.IsBuilt ? " built" : "")}{(one.IsEnforced ? " enforced" : "")}")
-            .Order();
+        IndexesOf(store).Select(one => $"{one.Name}{(one.IsBuilt ? " built" : "")}").Order();
 }
 
 internal sealed class Users : LoomMap<int, User>

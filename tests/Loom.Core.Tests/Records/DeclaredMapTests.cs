@@ -1,3 +1,4 @@
+using Loom.Store.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -32,52 +33,54 @@ internal sealed class DeclaredMapTests
             Assert.That(await next.Users.ByAge.EqualTo(1).CountAsync(), Is.EqualTo(599 - key));
         }
 
-        Assert.That(
-            () => test.Store.Map<int, User>("users").PutAsync(1, new User("x", 1)),
-            Refused(LoomErrorCode.OutdatedMap),
-            "a script"
-        );
-        await UntilIndexesAsync(test.Store, "age built", "email built");
-        await old.DisposeAsync();
-        await UntilIndexesAsync(test.Store, "age built", "email built enforced");
-        await Wait.UntilAsync(() => test.Store.RawKeys("users/i/.pending/").Length == 0, "no record is pending");
+        Assert.That(() => old.Users.PutAsync(1, new User("u599", 1)), Refused(LoomErrorCode.UniqueViolation));
         Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(1200));
     }
 
-    [TestCase(70_000, TestName = "A_pending_record_with_too_large_a_value_is_named")]
-    public async Task A_pending_record_that_cannot_be_indexed_is_named(int? emailLength)
+    [Test]
+    public async Task No_address_is_stored_twice_in_a_deployment_and_its_rollback(
+        [Values("email", "renamed")] string name
+    )
     {
         await using SuiteStore test = new();
-        await using Application old = await StartAsync(test.StartProcess(), _ => { });
+        await using Application old = await StartAsync(test.StartProcess(), Both);
         await using Application next = await StartAsync(test.StartProcess(), users =>
-            users.ByEmail = users.AddIndex("email", user => user.Email!.Trim())
+            users.ByEmail = users.AddIndex(name, user => user.Email!.ToLowerInvariant(), unique: true)
         );
-        await UntilIndexesAsync(test.Store, "email built");
+        for (int i = 0; i < 20; i++)
+        {
+            User user = new($"Ann{i}", 1);
+            await Assert.ThatAsync(
+                () => Task.WhenAll(old.Users.PutAsync(2 * i, user), next.Users.PutAsync((2 * i) + 1, user)),
+                Throws.TypeOf<UniqueViolationException>()
+            );
+        }
 
-        await old.Users.PutAsync(1, new User(emailLength is { } length ? new string('x', length) : null, 1));
-        await old.Users.PutAsync(2, new User("bob", 1));
+        List<LoomRecord<int, User>> all = await old.Users.All().ToListAsync();
+        Assert.That(all, Has.Count.EqualTo(20));
+        await test.Store.CommitAsync(t =>
+        {
+            t.Put(next.Users, all[0].Key, all[1].Value);
+            t.Put(next.Users, all[1].Key, all[0].Value);
+        });
 
-        Assert.That(await next.Users.ByEmail.EqualTo("bob").CountAsync(), Is.EqualTo(1));
-        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is not null, "the problem is noted");
-        Assert.That(IndexesOf(test.Store)[0].Problem, Does.Contain(RecordKey("users", 1)));
-        Assert.That(() => next.Users.ByEmail.RebuildAsync(), Throws.InstanceOf<LoomException>());
-
-        await old.Users.PutAsync(1, new User("ann", 1));
-        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is null, "the problem is gone");
+        await next.DisposeAsync();
+        await old.Users.PutAsync(100, new User("Bob", 1));
+        Assert.That(await old.Users.ByEmail.EqualTo("Ann0").KeysAsync(), Is.EqualTo([all[1].Key]));
     }
 
     [Test]
-    public async Task A_deployment_drops_a_unique_index_only_if_it_says_so()
+    public async Task A_deployment_drops_an_index_only_if_it_says_so()
     {
         await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
         await old.Users.PutAsync(1, new User("ann", 1));
-        await UntilIndexesAsync(test.Store, "age built", "email built enforced");
+        await UntilIndexesAsync(test.Store, "age built", "email built");
 
         await using Application forgetful = await StartAsync(test.StartProcess(), _ => { });
         Assert.That(
             () => forgetful.Users.PutAsync(2, new User("ann", 2)),
-            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("RemoveIndex(\"email\")")
+            Refused(LoomErrorCode.UniqueViolation).And.Message.Contains("RemoveIndex")
         );
 
         await using Application next = await StartAsync(test.StartProcess(), users => users.Remove("email"));
@@ -88,15 +91,10 @@ internal sealed class DeclaredMapTests
         await UntilIndexesAsync(test.Store, "age built");
 
         // The other index may belong to a service that is only restarting.
-        await Wait.UntilAsync(
-            async () =>
-            {
-                await test.AdvanceAsync(TimeSpan.FromMinutes(11));
-                return IndexesOf(test.Store).Length == 0;
-            },
-            "the unused index is dropped"
-        );
-        Assert.That(test.Store.RawKeys("users/i/"), Is.Empty);
+        await test.AdvanceAsync(TimeSpan.FromDays(90));
+        await new IndexDefinitions(test.Store, next.Users.Layout.Indexes).SynchronizeAsync(default);
+        await next.Users.PutAsync(3, new User("bob", 2));
+        Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(3));
     }
 
     [Test]
@@ -118,11 +116,11 @@ internal sealed class DeclaredMapTests
         Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
 
         await old.DisposeAsync();
-        await UntilIndexesAsync(test.Store, "age built", "email built enforced");
+        await UntilIndexesAsync(test.Store, "age built", "email built");
     }
 
     [Test]
-    public async Task The_application_indexes_a_correction_and_reports_the_duplicate_that_it_makes()
+    public async Task The_application_reports_a_duplicate_that_is_older_than_the_index()
     {
         await using SuiteStore test = new();
         await test.Store.Map<int, User>("users").PutAsync(1, new User("ann", 1));

@@ -220,7 +220,7 @@ internal sealed class LoomIndexTests
                 store.CommitAsync(t =>
                 {
                     t.Put(map, 2, 2);
-                    t.Put(RecordKey("m", 3), 3);
+                    t.Put(RecordKey("m", 3), "no JSON");
                 }),
             Refused(LoomErrorCode.OutdatedMap)
         );
@@ -250,7 +250,7 @@ internal sealed class LoomIndexTests
         ILoomStore store = SuiteStore.Open();
         Users users = new(store);
         await users.Map.PutAsync(1, new User("a", 9));
-        await store.CorrectAsync("users", 1, "no user");
+        await store.CorrectAsync("users", 1, "{}");
         Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
         await users.Map.PutAsync(1, new User("a", 1));
         Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));

@@ -36,9 +36,9 @@ internal sealed class MapDefinitionTests
 
     internal static IEnumerable<string> Ways => Writes.Keys;
 
-    /// <summary>The index is stored after the script has made its transaction, so only the store can refuse it.</summary>
+    /// <summary>The index is stored after the script has made its transaction, so only the store can keep it.</summary>
     [TestCaseSource(nameof(Ways))]
-    public async Task A_writer_that_lacks_a_stored_index_cannot_put_and_its_delete_takes_the_entries_along(string way)
+    public async Task A_writer_that_lacks_a_stored_index_keeps_it(string way)
     {
         ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, new User("bob", 1));
@@ -51,17 +51,53 @@ internal sealed class MapDefinitionTests
             return;
         }
 
-        Assert.That(
-            () => Writes[way](script, Plain(script)),
-            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("'age'")
-        );
-        Assert.That(await byAge.EqualTo(1).KeysAsync(), Is.EqualTo(new[] { 1 }));
-
-        // As the message advises.
-        Assert.That(await Plain(store).DropIndexAsync("age"), Is.True);
-        Assert.That(store.RawKeys("m/i/"), Is.Empty);
         await Writes[way](script, Plain(script));
-        Assert.That(await Plain(store).GetAsync(1), Is.EqualTo(Ann));
+        Assert.That(store.Entries("m"), Is.EqualTo([$"age={Ann.Age:d20}"]));
+    }
+
+    [Test]
+    public async Task A_value_that_an_index_cannot_read_is_refused_and_the_advice_works()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await Indexed(store).Map.PutAsync(1, Ann);
+        LoomMap<int, Dictionary<string, string>> changed = new(store, "m");
+        Dictionary<string, string> value = new() { ["Age"] = "old" };
+
+        Assert.That(
+            () => changed.PutAsync(1, value),
+            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("'age'").And.Message.Contains("DropIndexAsync")
+        );
+        await changed.DropIndexAsync("age");
+        await changed.PutAsync(1, value);
+    }
+
+    [Test]
+    public async Task An_old_writer_that_lacks_a_unique_member_goes_on()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Item> items = new(store, "m");
+        await items.AddIndex("count", item => item.Count, unique: true).RebuildAsync();
+
+        await Plain(store).PutAsync(1, Ann);
+        await Plain(store).PutAsync(2, Ann);
+        Assert.That(() => items.PutAsync(3, new("none", 0)), Refused(LoomErrorCode.UniqueViolation));
+    }
+
+    [Test]
+    public async Task Queries_fail_while_a_record_lacks_a_member_whose_default_is_not_known()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, WithToken> map = new(store, "m");
+        LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token, unique: true);
+        await byToken.RebuildAsync();
+        await Plain(store).PutAsync(1, Ann);
+
+        Assert.That(
+            () => byToken.EqualTo(Guid.Empty).KeysAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains(RecordKey("m", 1))
+        );
+        await map.UpdateAsync(1, old => old);
+        Assert.That(await byToken.All().KeysAsync(), Is.EqualTo([1]));
     }
 
     [Test]
@@ -73,11 +109,11 @@ internal sealed class MapDefinitionTests
 
         Assert.That(
             () => store.Map<int, User>("people").PutAsync(2, new User("bob", 2)),
-            Refused(LoomErrorCode.OutdatedMap)
+            Throws.TypeOf<UniqueViolationException>().With.Message.Contains("'email'")
         );
         Assert.That(
             () => store.PutAsync(RecordKey("people", 2), new User("bob", 2)),
-            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("loom map put")
+            Refused(LoomErrorCode.UniqueViolation)
         );
         Assert.That(() => store.IncrementAsync(RecordKey("people", 2)), Refused(LoomErrorCode.OutdatedMap));
         Assert.That(() => people.Map.PutAsync(2, new User("bob", 2)), Refused(LoomErrorCode.UniqueViolation));
@@ -85,7 +121,7 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
-    public async Task A_raw_put_beside_a_typed_one_fails_the_commit_at_once()
+    public async Task A_put_of_no_JSON_beside_a_typed_one_fails_the_commit_at_once()
     {
         ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
@@ -96,7 +132,7 @@ internal sealed class MapDefinitionTests
                 {
                     runs++;
                     t.Put(people.Map, 1, Ann);
-                    t.Put(RecordKey("people", 2), Ann);
+                    t.Put(RecordKey("people", 2), "no JSON");
                 }),
             Refused(LoomErrorCode.OutdatedMap)
         );
@@ -161,12 +197,9 @@ internal sealed class MapDefinitionTests
             await store.PutAsync(key, new byte[1]);
         }
 
-        PutOperation broken = new("x/r/1"u8.ToArray(), default)
-        {
-            IndexedValues = new byte[] { 1, 0, 0, 0, 0, 0, 0, 0, 0, 9 },
-        };
+        PutOperation broken = new("x/r/1"u8.ToArray(), default) { IndexedValues = new byte[] { 0, 9 } };
         Assert.That(() => store.PutAsync(broken), Refused(LoomErrorCode.InvalidRequest));
-        await store.PutAsync(broken with { IndexedValues = IndexedValues.Correction });
+        Assert.That(() => store.PutAsync("x/r/1", 1), Refused(LoomErrorCode.OutdatedMap));
         await store.DeleteAsync("x/r/1");
         await store.DeleteAsync(KeyRange.Prefix("x/.indexes/"));
         Assert.That(store.RawKeys("x/"), Is.Empty);
@@ -194,7 +227,7 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
-        await store.CorrectAsync("people", 20, """{"Email":7}""");
+        await store.CorrectAsync("people", 20, """{"Email":"u20"}""");
 
         Assert.That(() => people.ByEmail.EqualTo("u20").KeysAsync(), Refused(LoomErrorCode.UnreadableRecord));
         Assert.That(await people.ByEmail.EqualTo("u10").KeysAsync(), Is.EqualTo(new[] { 10 }));
@@ -222,7 +255,7 @@ internal sealed class MapDefinitionTests
         Assert.That(() => byEmail.EqualTo("ann").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
         Assert.That(
             () => map.PutAsync(3, Ann),
-            Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("Lower(_.Email)")
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("Lower(_.Email)")
         );
 
         Assert.That(await byEmail.RebuildAsync(), Is.EqualTo(2));

@@ -62,12 +62,7 @@ internal static class Shop
 
     /// <summary>Writes a record as <c>loom map put</c> does.</summary>
     public static Task CorrectAsync(this ILoomStore store, string map, int key, string json) =>
-        store.PutAsync(
-            new PutOperation(Encoding.UTF8.GetBytes(RecordKey(map, key)), Encoding.UTF8.GetBytes(json))
-            {
-                IndexedValues = IndexedValues.Correction,
-            }
-        );
+        store.PutAsync(new PutOperation(Encoding.UTF8.GetBytes(RecordKey(map, key)), Encoding.UTF8.GetBytes(json)));
 
     public static string RecordKey(string map, int key) => $"{map}/r/{key:d20}";
 

@@ -130,42 +130,32 @@ internal sealed class MapCommandTests : WithMaps
     }
 
     [Test]
-    public async Task After_a_correction_find_names_the_record_apart_and_the_application_finds_it()
+    public async Task A_correction_keeps_the_indexes_or_is_refused()
     {
         (LoomMap<long, Customer> map, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
         CommandRun corrected = await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"zoe@y"}""");
         Assert.That(corrected.Code, Is.Zero, corrected.Error);
+        Assert.That(corrected.Error, Does.Contain("no longer has: City"));
+        Assert.That((await MapAsync("find", "customers", "email", "zoe@x")).Code, Is.EqualTo(3));
         Assert.That(
-            corrected.Error,
-            Does.Contain("will index the record afterwards (email)").And.Contain("no longer has: City")
+            (await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"ann@x"}""")).Error,
+            Does.Contain("LOOM1090")
         );
-        Assert.That(await OutputAsync("list"), Does.Contain("email (1 pending)"));
-
-        foreach (
-            (string email, string[] found) in new (string, string[])[]
-            {
-                ("zoe@x", []),
-                ("zoe@y", []),
-                ("ann@x", ["7"]),
-            }
-        )
-        {
-            CommandRun search = await MapAsync("find", "customers", "email", email, "--quiet");
-            Assert.That(KeysOf(search.Output), Is.EqualTo(found));
-            Assert.That(search, Has.Property("Code").EqualTo(8).And.Property("Error").Contains("not searched: 42"));
-        }
-
+        Assert.That(
+            (await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":7}""")).Error,
+            Does.Contain("LOOM1093")
+        );
         Assert.That((await byEmail.EqualTo("zoe@y").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
         await map.UpdateAsync(42, old => old! with { City = "Bergen" });
         Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "zoe@y")), Is.EqualTo(new[] { "42" }));
     }
 
     [Test]
-    public async Task A_duplicate_that_a_correction_has_made_is_listed_and_can_be_deleted()
+    public async Task A_duplicate_that_is_older_than_its_index_is_listed_and_can_be_deleted()
     {
         (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
-        CommandRun corrected = await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"ann@x"}""");
-        Assert.That(corrected.Error, Does.Contain("Unique values were not checked"));
+        await OutputAsync("drop-index", "customers", "email");
+        await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"ann@x"}""");
         Assert.That(async () => await byEmail.RebuildAsync(), Throws.TypeOf<UniqueViolationException>());
 
         Assert.That(

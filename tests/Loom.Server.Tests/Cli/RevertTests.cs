@@ -205,11 +205,7 @@ internal sealed class RevertTests : WithMaps
 
         CommandRun run = await LoomAsync($"revert customers --map --rev {good} --until-rev {good + 1} --yes");
 
-        Assert.That(run.Error, Does.Contain("will index"));
-        await Wait.UntilAsync(
-            async () => await byName.EqualTo("Ann").CountAsync() == 1,
-            "the application has indexed it"
-        );
+        Assert.That(await byName.EqualTo("Ann").CountAsync(), Is.EqualTo(1), run.Error);
     }
 
     [Test]

@@ -1,6 +1,4 @@
-using System.Text;
 using Loom.Platform;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -15,13 +13,12 @@ internal sealed class StoredNameTests : WithMaps
     [Test]
     public async Task No_command_prints_the_control_codes_of_a_name([Values("plain", "table")] string output)
     {
-        await AddPendingRecordAsync(Bold);
+        await AddMapAsync(Bold);
 
         CommandRun[] runs =
         [
             await MapAsync("list", "-o", output),
             await MapAsync("get", Bold, "missing", "-o", output),
-            await LoomAsync("erase --yes"),
         ];
         CommandRun indexes = await MapAsync("indexes", Bold, "-o", output);
 
@@ -31,10 +28,11 @@ internal sealed class StoredNameTests : WithMaps
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task The_advice_of_an_erase_can_be_pasted_into_a_shell([Values] bool hasControlCodes)
+    public async Task Advice_can_be_pasted_into_a_shell([Values] bool hasControlCodes)
     {
-        await AddPendingRecordAsync(hasControlCodes ? Bold : "ann's $shop");
-        string advice = (await LoomAsync("erase --yes")).Error.Split("no pending record: ")[1].Split(". Then")[0];
+        string name = hasControlCodes ? Bold : "ann's $shop";
+        await AddMapAsync(name);
+        string advice = (await MapAsync("find", name, "missing", "1")).Error.Split("hint: ")[1].Split(" shows")[0];
         using Shell shell = new(Node.Endpoint);
         await File.WriteAllTextAsync(shell.At("advice"), advice);
 
@@ -55,17 +53,11 @@ internal sealed class StoredNameTests : WithMaps
         Assert.That(run.Output.Split('|')[..^1], Is.EqualTo(names));
     }
 
-    /// <summary>Stores a map with an index, and a record that the index does not have yet.</summary>
-    private async Task AddPendingRecordAsync(string name)
+    /// <summary>Stores a map with an index, and a record.</summary>
+    private async Task AddMapAsync(string name)
     {
         LoomMap<string, string> map = new(Node.Store, name);
         map.AddIndex("length", text => text.Length);
         await map.PutAsync("a", "one");
-        await Node.Store.PutAsync(
-            new PutOperation(Encoding.UTF8.GetBytes(name + "/r/a"), "three"u8.ToArray())
-            {
-                IndexedValues = IndexedValues.Correction,
-            }
-        );
     }
 }

@@ -31,7 +31,7 @@ internal sealed class IndexSightTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task An_unbuilt_index_pending_records_and_duplicates_are_found()
+    public async Task An_unbuilt_index_an_unused_one_and_duplicates_are_found()
     {
         LoomOptions options = new() { DataDirectory = directory };
         await using LoomStore store = await LoomStore.OpenAsync(options);
@@ -48,14 +48,14 @@ internal sealed class IndexSightTests
 
         await store.PutAsync(new PutOperation(Keys.State(Email.Id, MapKeys.Built), default));
         await store.PutAsync(new PutOperation(Keys.State(Email.Id, MapKeys.Duplicates), "bob@x: 1, 2"u8.ToArray()));
-        await CorrectAsync(store);
+        await store.PutAsync("users/.processes/1", "");
         CommandRun found = (
-            await DoctorRun.UntilAsync(run => run.Names("records-pending", "index-duplicates"), "--endpoints", url)
+            await DoctorRun.UntilAsync(run => run.Names("index-unused", "index-duplicates"), "--endpoints", url)
         ).Run;
-        Assert.That(found.Output, Does.Not.Contain("bob@x").And.Not.Contain("secret"), "It goes into bug reports.");
+        Assert.That(found.Output, Does.Not.Contain("bob@x"), "It goes into bug reports.");
         Assert.That(
             await Advice.FollowAsync(found.Output, "loom map indexes MAP", url, ("MAP", "users")),
-            Does.Contain("pending\tsecret\n").And.Contain("duplicates\tbob@x: 1, 2\n")
+            Does.Contain("duplicates\tbob@x: 1, 2\n")
         );
 
         await Advice.FollowAsync(
@@ -78,16 +78,11 @@ internal sealed class IndexSightTests
         time.Advance(TimeSpan.FromSeconds(7));
         Assert.That(await AgeAsync(), Is.EqualTo(7));
 
-        await store.PutAsync(new PutOperation(Keys.State(Email.Id, MapKeys.Built), default));
-        await CorrectAsync(store);
+        await store.DeleteAsync(Keys.IndexStates);
+        await store.PutAsync(new PutOperation(Keys.Definition(Email.Id), Email.Write()));
         Assert.That(await AgeAsync(), Is.Zero);
 
         async Task<double> AgeAsync() =>
             (await IndexSurvey.OfAsync(store, time, default)).Indexes.Single().UnchangedSeconds;
     }
-
-    private static Task<PutResult> CorrectAsync(LoomStore store) =>
-        store.PutAsync(
-            new PutOperation(Keys.Record("secret"u8), "{}"u8.ToArray()) { IndexedValues = IndexedValues.Correction }
-        );
 }

@@ -48,11 +48,7 @@ internal sealed class RulesTests
             p => p.Cluster.Indexes = [new() { HasProcess = true, HasBuildFailed = true }],
             "Warning index-not-built"
         ),
-        (
-            "pending, and no application",
-            p => p.Cluster.Indexes = [new() { IsBuilt = true, Pending = 1 }],
-            "Warning records-pending"
-        ),
+        ("unused", p => p.Cluster.Indexes = [new() { IsBuilt = true, IsUnused = true }], "Note index-unused"),
         (
             "duplicates",
             p => p.Cluster.Indexes = [new() { IsBuilt = true, HasDuplicates = true }],

@@ -12,6 +12,20 @@ internal sealed class AuditFeedTests : AuditFixture
 {
     [Test]
     [Category(Tier.Slow)]
+    public async Task The_write_of_a_record_names_no_indexed_value()
+    {
+        await using LoomStore store = await OpenAsync();
+        LoomMap<string, string> users = new(store, "users");
+        users.AddIndex("email", email => email);
+        await users.PutAsync("1", "ann@x");
+        await users.DeleteAsync("1");
+
+        string feed = string.Join('\n', (await ReadAsync(store)).Select(Line));
+        Assert.That(feed, Does.Contain("+users/r/1").And.Contain("-users/r/1").And.Not.Contain("ann@x"));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
     public async Task Each_change_has_one_record_that_names_its_user_and_no_secret()
     {
         await using LoomStore store = await OpenAsync();

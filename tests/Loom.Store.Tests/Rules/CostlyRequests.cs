@@ -1,6 +1,6 @@
 using System.Text;
 using Loom.Store.Commands;
-using Loom.Store.Model;
+using static Loom.TestSupport.RawIndexes;
 
 namespace Loom.Store.Tests.Rules;
 
@@ -39,8 +39,8 @@ internal sealed class CostlyRequests(Random random, int keys)
             Times(keys / 400, i => new PutOperation(Key("long/", i, 30_000), default)),
             Times(keys / 400, i => new PutOperation(Key("big/", i), new byte[100_000])),
             Times(keys / 2, i => new PutOperation(Key("leased/", i), default) { Lease = new LeaseId(Lease) }),
-            Times(keys / 200, i => new PutOperation(new MapKeys("wide").Definition($"x{i}"), default)),
-            [new PutOperation(new MapKeys("tags").Definition("tag"), default)],
+            Times(Math.Min(60, keys / 200), i => OfTags("wide", $"x{i}")),
+            [OfTags("tags", "tag")],
             Times(keys / 20, i => Tagged(Key("tags/r/", i), 5)),
         ];
         return families
@@ -67,12 +67,6 @@ internal sealed class CostlyRequests(Random random, int keys)
 
     private static IEnumerable<Operation> Times(int count, Func<int, Operation> make) =>
         Enumerable.Range(0, count).Select(make);
-
-    private static PutOperation Tagged(byte[] key, int tags)
-    {
-        ReadOnlyMemory<byte>[] values = [.. Enumerable.Range(0, tags).Select(i => Encoding.UTF8.GetBytes($"{i}"))];
-        return new(key, default) { IndexedValues = IndexedValues.Write(IndexedWrite.Complete, [new("tag", values)]) };
-    }
 
     private bool Flip() => random.Next(2) == 0;
 
@@ -134,10 +128,7 @@ internal sealed class CostlyRequests(Random random, int keys)
             1 => Times(UpTo(keys / 400), i => new PutOperation(Key("big/", i), default) { KeepValue = true }),
             2 => Times(UpTo(keys / 20), i => new PutOperation(Key("many/", i), default) { IncludePrevious = true }),
             3 or 4 => Times(UpTo(30), _ => Tagged(Key("tags/r/n", drawn++, padding), tags)),
-            5 or 6 => Times(UpTo(30), _ => new PutOperation(Key("wide/r/", drawn++, padding), default)
-            {
-                IndexedValues = IndexedValues.Correction,
-            }),
+            5 or 6 => Times(UpTo(30), _ => Tagged(Key("wide/r/", drawn++, padding), UpTo(100))),
             _ => Queries(),
         };
     }

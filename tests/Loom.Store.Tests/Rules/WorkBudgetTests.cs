@@ -44,15 +44,12 @@ internal sealed class WorkBudgetTests
     public async Task Index_entries_cannot_pass_the_quota()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _, new LoomOptions { QuotaBytes = 1 << 20 });
-        for (int i = 0; i < 200; i++)
+        for (int i = 0; i < 20; i++)
         {
-            await store.PutAsync(new PutOperation(new MapKeys("m").Definition($"x{i}"), default));
+            await store.PutAsync(RawIndexes.OfTags("m", $"x{i}"));
         }
 
-        PutOperation record = new(new MapKeys("m").Record(Key(1, 20_000)), default)
-        {
-            IndexedValues = IndexedValues.Correction,
-        };
+        PutOperation record = RawIndexes.Tagged(new MapKeys("m").Record(Key(1, 20_000)), tags: 4);
         await Assert.ThatAsync(() => store.PutAsync(record), ErrorCode.IsThrown(LoomErrorCode.NoSpace));
         Assert.That(store.Status.SizeInUseBytes, Is.LessThan(100_000));
         await store.PutAsync(record with { Key = new MapKeys("m").Record(Key(1)) });
@@ -202,7 +199,7 @@ internal sealed class WorkBudgetTests
         if (isDefinedAgain)
         {
             await store.PutAsync(new PutOperation(definition.Key, definition.Value));
-            Assert.That((Count(store, entries), Count(store, keys.IndexStates)), Is.EqualTo((0L, 1L)));
+            Assert.That((Count(store, entries), Count(store, keys.IndexStates)), Is.EqualTo((0L, 2L)));
         }
 
         await store.Map<int, int>("m").DropIndexAsync("text");

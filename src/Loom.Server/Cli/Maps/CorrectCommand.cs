@@ -44,27 +44,6 @@ internal static class CorrectCommand
         });
     }
 
-    /// <summary>
-    /// Tells the operator that the application will index the written records afterwards. It prints nothing for a map
-    /// without indexes.
-    /// </summary>
-    public static void NotePending(MapSession map, MapState state, string what)
-    {
-        if (state.Indexes.Count == 0)
-        {
-            return;
-        }
-
-        string names = string.Join(", ", state.Indexes.Select(index => index.Stored.Name).Distinct());
-        map.Session.Note(
-            $"The application will index {what} afterwards ({names}). Follow that with: loom map indexes {ShellWord.Of(map.Name)}"
-        );
-        if (state.Indexes.Any(index => IndexDefinition.IsUniqueId(index.Stored.Id)))
-        {
-            map.Session.Note("Unique values were not checked. That command will also show any duplicates.");
-        }
-    }
-
     private static async Task CorrectAsync(MapSession map, KeyValue record, long revision, byte[] input)
     {
         if (record.ModRevision.Number != revision)
@@ -76,23 +55,13 @@ internal static class CorrectCommand
         (byte[] value, string[] removed) = input.AsSpan().StartsWith("base64:"u8)
             ? (BytesOf(input), [])
             : JsonOf(input, old);
-        MapState state = await map.ReadStateAsync();
-        PutOperation put = new(record.Key, RecordVersion.Add(version, value))
-        {
-            KeepLease = true,
-            IndexedValues = IndexedValues.Correction,
-        };
+        PutOperation put = new(record.Key, RecordVersion.Add(version, value)) { KeepLease = true };
         Revision written = await map.WriteIfUnchangedAsync(record, revision, put);
-        map.Session.Data.LineOrJson(
-            $"OK\t{written.Number}",
-            new MapChangeOutput(written.Number, state.Indexes.Select(index => index.Stored.Name).Distinct())
-        );
+        map.Session.Data.LineOrJson($"OK\t{written.Number}", new MapChangeOutput(written.Number));
         if (removed.Length > 0)
         {
             map.Session.Note($"The record no longer has: {string.Join(", ", removed)}.");
         }
-
-        NotePending(map, state, "the record");
     }
 
     private static byte[] BytesOf(byte[] input)

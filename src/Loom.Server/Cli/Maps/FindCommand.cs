@@ -9,10 +9,6 @@ using Loom.Store.Records;
 namespace Loom.Server.Cli.Maps;
 
 /// <summary>Defines <c>loom map find</c>, which looks records up in an index.</summary>
-/// <remarks>
-/// A record that is not indexed yet (pending) may have outdated entries, and only the application can compute new ones.
-/// So such a record is never listed as a match, and the command says that its list may be incomplete.
-/// </remarks>
 internal static class FindCommand
 {
     /// <summary>The number of records that one call fetches.</summary>
@@ -22,7 +18,7 @@ internal static class FindCommand
     {
         Command command = new(
             "find",
-            "List the records that have a value in an index; exit code 3 when none has, 8 when some are not indexed yet"
+            "List the records that have a value in an index; exit code 3 when none has, 8 when some lack the indexed member"
         );
         Argument<string> name = command.Argument<string>("index", "the index's name");
         Argument<string> value = command.Argument<string>(
@@ -34,29 +30,28 @@ internal static class FindCommand
         {
             long? max = OptionValues.Positive(parsed, limit);
             MapState state = await map.RequireStateAsync();
-            IndexStatus index = map.RequireIndex(state, parsed.GetRequiredValue(name));
-            IndexDefinition definition = RequireBuilt(map, index.Stored);
-            KeyRange entries = map.Keys.Entries(
-                index.Stored.Id,
-                StoredValue(definition, parsed.GetRequiredValue(value))
-            );
+            StoredIndex index = map.RequireIndex(state, parsed.GetRequiredValue(name));
+            IndexDefinition definition = RequireBuilt(map, index);
+            KeyRange entries = map.Keys.Entries(index.Id, StoredValue(definition, parsed.GetRequiredValue(value)));
             long count = await map.Session.Client.ReadAsync(store =>
                 new RecordPrinter(map, store).PrintAsync(
-                    MatchesAsync(map, store, index.Stored.Id, entries, state.Revision),
+                    MatchesAsync(map, store, index.Id, entries, state.Revision),
                     max,
-                    new RecordListOutput(state.Revision.Number, More: false, index.Pending.TotalCount)
+                    new RecordListOutput(state.Revision.Number, More: false)
                 )
             );
-            if (index.Pending.TotalCount > 0)
+            RangeQuery unknown = new(map.Keys.Unknown(index.Id)) { Revision = state.Revision, Limit = 1 };
+            RangeResult lacking = await map.Session.Client.ReadAsync(store =>
+                store.RangeAsync(unknown, ReadConsistency.AtLeast(state.Revision), map.Token).AsTask()
+            );
+            if (lacking.TotalCount > 0)
             {
-                throw Incomplete(map, state, index);
+                throw Incomplete(map, lacking);
             }
 
             if (count == 0)
             {
-                map.Session.Note(
-                    $"No record has this value. The index holds what the application computes: {definition}"
-                );
+                map.Session.Note($"No record has this value. The index holds this: {definition}");
             }
 
             return count == 0 ? ExitCode.NotFound : ExitCode.Ok;
@@ -73,11 +68,11 @@ internal static class FindCommand
                 LoomError.NameOf(LoomErrorCode.IndexNotBuilt)
             );
 
-    private static CommandException Incomplete(MapSession map, MapState state, IndexStatus index) =>
+    private static CommandException Incomplete(MapSession map, RangeResult lacking) =>
         new(
             ExitCode.Warning,
-            $"the result may be incomplete. The application has not indexed these records yet, so they were not searched: {IndexCommands.PendingText(state, index)}",
-            $"read them with loom map get {ShellWord.Of(map.Name)} KEY, or search again when the application has indexed them"
+            $"the result may be incomplete. {lacking.TotalCount} records lack an indexed member whose default only the application knows, such as {RecordKeyText.Show(lacking.KeyValues[0].Value.Span)}",
+            $"search all values with grep in the output of: loom map records {ShellWord.Of(map.Name)}"
         );
 
     private static async IAsyncEnumerable<KeyValue> MatchesAsync(
@@ -91,13 +86,8 @@ internal static class FindCommand
         Reader reader = new(store);
         await foreach (KeyValue[] batch in map.ScanAsync(store, entries, revision).Chunk(BatchRecords))
         {
-            KeyValue?[] marks = await reader.GetManyAsync(
-                batch.Select(entry => map.Keys.Pending(index, entry.Value.Span)),
-                revision,
-                map.Token
-            );
             KeyValue?[] records = await reader.GetManyAsync(
-                batch.Where((_, i) => marks[i] is null).Select(entry => map.Keys.Record(entry.Value.Span)),
+                batch.Select(entry => map.Keys.Record(entry.Value.Span)),
                 revision,
                 map.Token
             );

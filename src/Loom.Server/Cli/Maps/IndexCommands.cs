@@ -24,18 +24,14 @@ internal static class IndexCommands
             );
             session.Data.Records(
                 maps,
-                map => new MapOutput(
-                    KeyText.Of(map.Keys.Name),
-                    map.Records,
-                    map.Indexes.Select(index => Describe(map, index))
-                ),
+                map => new MapOutput(KeyText.Of(map.Keys.Name), map.Records, map.Indexes.Select(Describe)),
                 "maps",
                 ["MAP", "RECORDS", "INDEXES"],
                 map =>
                     [
                         DataWriter.Printable(map.Keys.Name),
                         map.Records.ToString(CultureInfo.InvariantCulture),
-                        string.Join(", ", map.Indexes.Select(index => $"{index.Stored.Name} ({StateOf(index)})")),
+                        string.Join(", ", map.Indexes.Select(index => $"{index.Name} ({StateOf(index)})")),
                     ]
             );
             if (maps.Count == 0)
@@ -50,19 +46,19 @@ internal static class IndexCommands
     public static Command Show(CommandLineOptions common) =>
         MapCommands.OnMap(
             common,
-            new("indexes", "Show the indexes of a map, with their pending records, duplicates and failed builds"),
+            new("indexes", "Show the indexes of a map, with their duplicates and failed builds"),
             async (_, map) =>
             {
                 MapState state = await map.RequireStateAsync();
                 if (map.Session.Data.IsJson)
                 {
-                    map.Session.Data.JsonList(state.Indexes.Select(index => Describe(state, index)), "indexes");
+                    map.Session.Data.JsonList(state.Indexes.Select(Describe), "indexes");
                     return ExitCode.Ok;
                 }
 
-                foreach (IndexStatus index in state.Indexes)
+                foreach (StoredIndex index in state.Indexes)
                 {
-                    WriteFacts(map.Session.Data, state, index);
+                    WriteFacts(map.Session.Data, index);
                 }
 
                 if (state.Indexes.Count == 0)
@@ -80,7 +76,7 @@ internal static class IndexCommands
         Argument<string> name = command.Argument<string>("index", "the index's name");
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
-            StoredIndex index = map.RequireIndex(await map.RequireStateAsync(), parsed.GetRequiredValue(name)).Stored;
+            StoredIndex index = map.RequireIndex(await map.RequireStateAsync(), parsed.GetRequiredValue(name));
             DeleteResult result = await map.Session.Client.WriteAsync(async store =>
             {
                 DeleteResult dropped = await store.DeleteAsync(
@@ -96,17 +92,6 @@ internal static class IndexCommands
         });
     }
 
-    /// <summary>
-    /// Returns a text that names the first records that the application has not indexed in this index yet, and counts
-    /// the others.
-    /// </summary>
-    public static string PendingText(MapState map, IndexStatus index)
-    {
-        string[] keys = map.PendingKeys(index);
-        long others = index.Pending.TotalCount - keys.Length;
-        return string.Join(' ', keys) + (others > 0 ? $" and {others} more" : "");
-    }
-
     private static async Task<List<MapState>> ReadAllAsync(LoomClient store, KeyRange range, CancellationToken token)
     {
         await store.ReadBarrierAsync(token);
@@ -119,32 +104,24 @@ internal static class IndexCommands
         return maps;
     }
 
-    private static string StateOf(IndexStatus index)
+    private static string StateOf(StoredIndex index)
     {
         string state = index switch
         {
-            { Stored: { IsBuilt: false, Problem: not null } } => "build failed",
-            { Stored.IsBuilt: false } => "not built",
-            { Pending.TotalCount: > 0 and long pending } => $"{pending} pending",
+            { IsBuilt: false, Problem: not null } => "build failed",
+            { IsBuilt: false } => "not built",
             _ => "built",
         };
-        return index.Stored.Duplicates is null ? state : state + "; has duplicates";
+        return index.Duplicates is null ? state : state + "; has duplicates";
     }
 
-    private static void WriteFacts(DataWriter data, MapState map, IndexStatus index)
+    private static void WriteFacts(DataWriter data, StoredIndex index)
     {
-        data.Fact("index", index.Stored.Name);
-        data.Fact("id", index.Stored.Id);
-        data.Fact("holds", OneLine(index.Stored.Definition?.ToString()));
+        data.Fact("index", index.Name);
+        data.Fact("id", index.Id);
+        data.Fact("holds", OneLine(index.Definition?.ToString()));
         data.Fact("state", StateOf(index));
-        data.Fact("pending", index.Pending.TotalCount > 0 ? PendingText(map, index) : null);
-        foreach (
-            (string name, string? text) in new[]
-            {
-                ("problem", index.Stored.Problem),
-                ("duplicates", index.Stored.Duplicates),
-            }
-        )
+        foreach ((string name, string? text) in new[] { ("problem", index.Problem), ("duplicates", index.Duplicates) })
         {
             foreach (string line in text?.Split('\n') ?? [])
             {
@@ -156,17 +133,15 @@ internal static class IndexCommands
     private static string? OneLine(string? text) =>
         text is null ? null : DataWriter.Printable(Encoding.UTF8.GetBytes(text));
 
-    private static IndexOutput Describe(MapState map, IndexStatus index) =>
+    private static IndexOutput Describe(StoredIndex index) =>
         new(
-            index.Stored.Name,
-            index.Stored.Id,
-            index.Stored.Definition?.Type,
-            IndexDefinition.IsUniqueId(index.Stored.Id),
-            index.Stored.Definition?.Selector.ToString(),
-            index.Stored.IsBuilt,
-            index.Pending.TotalCount,
-            map.PendingKeys(index),
-            index.Stored.Problem,
-            index.Stored.Duplicates
+            index.Name,
+            index.Id,
+            index.Definition?.Type,
+            IndexDefinition.IsUniqueId(index.Id),
+            index.Definition?.Selector.ToString(),
+            index.IsBuilt,
+            index.Problem,
+            index.Duplicates
         );
 }

@@ -15,8 +15,6 @@ internal sealed record IndexOutput(
     bool Unique,
     string? Selector,
     bool Built,
-    long Pending,
-    IEnumerable<string> PendingKeys,
     string? Problem,
     string? Duplicates
 ) : IJsonOutput;
@@ -38,16 +36,14 @@ internal sealed record RecordOutput(
 ) : IJsonOutput;
 
 /// <summary>
-/// The fields that stand beside a list of records with <c>-o json</c>. <paramref name="Pending"/> counts the records
-/// that are not indexed yet, and so may be missing from the list.
+/// The fields that stand beside a list of records with <c>-o json</c>.
 /// </summary>
-internal sealed record RecordListOutput(long Revision, bool More, long? Pending) : IJsonOutput;
+internal sealed record RecordListOutput(long Revision, bool More) : IJsonOutput;
 
 /// <summary>
-/// The JSON output of a command that changes a map: the revision of the change, and the indexes that the application
-/// must still update.
+/// The JSON output of a command that changes a map: the revision of the change.
 /// </summary>
-internal sealed record MapChangeOutput(long Revision, IEnumerable<string>? PendingIndexes = null) : IJsonOutput;
+internal sealed record MapChangeOutput(long Revision) : IJsonOutput;
 
 /// <summary>The first line of an export, with the name of the map and the revision at which it was read.</summary>
 internal sealed record ExportStartOutput(string ExportOf, long Revision) : IJsonOutput;

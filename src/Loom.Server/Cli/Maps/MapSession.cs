@@ -71,12 +71,12 @@ internal sealed class MapSession(CommandSession session, string name)
     /// Finds an index by its name or its id. While a deployment changes an index, two indexes have the same name, and
     /// the user must give the id.
     /// </summary>
-    public IndexStatus RequireIndex(MapState state, string index)
+    public StoredIndex RequireIndex(MapState state, string index)
     {
-        IndexStatus[] found = [.. state.Indexes.Where(one => one.Stored.Name == index || one.Stored.Id == index)];
+        StoredIndex[] found = [.. state.Indexes.Where(one => one.Name == index || one.Id == index)];
         return found switch
         {
-            [IndexStatus only] => only,
+            [StoredIndex only] => only,
             [] => throw new CommandException(
                 ExitCode.NotFound,
                 $"the map {name} has no index {index}",
@@ -84,7 +84,7 @@ internal sealed class MapSession(CommandSession session, string name)
             ),
             _ => throw CommandException.Usage(
                 $"the map {name} has {found.Length} indexes named {index}, from different versions of the application",
-                $"write {string.Join(" or ", found.Select(one => $"{one.Stored.Id} ({one.Stored.Definition})"))}"
+                $"write {string.Join(" or ", found.Select(one => $"{one.Id} ({one.Definition})"))}"
             ),
         };
     }

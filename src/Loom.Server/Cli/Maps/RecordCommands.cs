@@ -31,7 +31,7 @@ internal static class RecordCommands
                 new RecordPrinter(map, store).PrintAsync(
                     ranges.ToAsyncEnumerable().SelectMany(range => map.ScanAsync(store, range, revision)),
                     max,
-                    new RecordListOutput(revision.Number, More: false, Pending: null)
+                    new RecordListOutput(revision.Number, More: false)
                 )
             );
             if (count == 0)

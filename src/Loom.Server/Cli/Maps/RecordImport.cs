@@ -109,7 +109,6 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     {
         await using FileStream file = File.OpenRead(path);
         (long total, bool hasVersions) = Check(file, path);
-        MapState state = await map.ReadStateAsync();
         try
         {
             if (hasVersions)
@@ -133,7 +132,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
             );
         }
 
-        return Report(state);
+        return Report();
     }
 
     /// <summary>
@@ -202,16 +201,26 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         );
         return result.Succeeded ? Outcome.Written : Outcome.Kept;
 
-        Task<TransactionResult> PutAsync(LeaseId lease)
+        async Task<TransactionResult> PutAsync(LeaseId lease)
         {
             byte[] key = map.Keys.Record(record.Id);
-            PutOperation put = new(key, value) { Lease = lease, IndexedValues = IndexedValues.Correction };
+            PutOperation put = new(key, value) { Lease = lease };
             Compare isUnchanged = Conditions.ModRevision(key) == (stored?.ModRevision.Number ?? 0);
-            return store.TransactAsync(new Transaction([isUnchanged], [put], []), null, map.Token);
+            try
+            {
+                return await store.TransactAsync(new Transaction([isUnchanged], [put], []), null, map.Token);
+            }
+            catch (LoomException refusal) when (IndexRefusal.Is(refusal))
+            {
+                throw CommandException.Failure(
+                    $"an index refuses the record {RecordKeyText.Show(record.Id)}: {refusal.Text.TrimEnd('.')}",
+                    "correct its line in the file, or the record that has its unique value"
+                );
+            }
         }
     }
 
-    private int Report(MapState state)
+    private int Report()
     {
         RecordImportOutput done = new(
             counts[Outcome.Written],
@@ -224,11 +233,6 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
             $"{done.Written} written, {done.Unchanged} unchanged, {done.Expired} expired, {done.Kept} kept",
             done
         );
-        if (done.Written > 0)
-        {
-            CorrectCommand.NotePending(map, state, "the records");
-        }
-
         return done.Kept == 0
             ? ExitCode.Ok
             : throw new CommandException(

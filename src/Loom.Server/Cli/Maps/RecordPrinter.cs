@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Loom.AspNetCore.Records;
 using Loom.Server.Cli.Shell;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;

@@ -40,15 +40,8 @@ internal enum RevertAction
 internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisposable
 {
     private const int MaxExamples = 10;
-    private const int RecordsAtOnce = 500;
-    private const int BytesAtOnce = 4 << 20;
 
     private readonly Dictionary<string, RevertedMap> maps = [];
-
-    // Records of one map, whose index entries are read together.
-    private readonly List<RevertWrite> waiting = [];
-    private RevertedMap? waitingMap;
-    private long waitingBytes;
 
     public WriteSpool Writes { get; } = new();
 
@@ -100,8 +93,6 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
                 await AddAsync(key, map);
             }
         }
-
-        await FlushAsync();
     }
 
     public void Dispose() => Writes.Dispose();
@@ -188,31 +179,7 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
         }
 
         RevertWrite write = new(key.Key, key.Now?.ModRevision.Number ?? 0, key.Good?.Value) { Lease = lease!.Value };
-        if (map is null || write.Value is null)
-        {
-            Writes.Add(write);
-            return;
-        }
-
-        if (map != waitingMap || waiting.Count == RecordsAtOnce || waitingBytes >= BytesAtOnce)
-        {
-            await FlushAsync();
-        }
-
-        waitingMap = map;
-        waitingBytes += write.Bytes;
-        waiting.Add(write);
-    }
-
-    private async Task FlushAsync()
-    {
-        foreach (RevertWrite write in waiting.Count == 0 ? [] : await waitingMap!.WithEntriesAsync([.. waiting]))
-        {
-            Writes.Add(write);
-        }
-
-        waiting.Clear();
-        waitingBytes = 0;
+        Writes.Add(write, map);
     }
 
     /// <summary>

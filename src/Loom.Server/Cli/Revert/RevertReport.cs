@@ -35,13 +35,6 @@ internal static class RevertReport
                 "note: a later write may have built on a wrong value. Look at each key that stays with: loom history KEY"
             );
         }
-
-        if (plan.Maps.Any(map => map.NeedsApplication))
-        {
-            session.Note(
-                "note: the application will index some of the records afterwards. Follow that with: loom map indexes MAP"
-            );
-        }
     }
 
     private static string Heading(RevertAction action) =>

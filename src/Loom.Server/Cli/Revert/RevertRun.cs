@@ -98,14 +98,6 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
             await ApplyAsync(batch[..(batch.Length / 2)]);
             await ApplyAsync(batch[(batch.Length / 2)..]);
         }
-        else if (
-            refusal == LoomErrorCode.IndexNotBuilt
-            && batch[0].IndexedValues.Length > IndexedValues.Correction.Length
-        )
-        {
-            // The indexes have changed since the plan. The record becomes pending, and the application indexes it.
-            await ApplyAsync([batch[0] with { IndexedValues = IndexedValues.Correction }]);
-        }
         else if (refusal == LoomErrorCode.UniqueViolation && !isLastTry && deferred.Count < MaxDeferred)
         {
             deferred.Add(batch[0]);
@@ -149,9 +141,5 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
     }
 
     private static bool IsOfOneWrite(LoomErrorCode code) =>
-        code
-            is LoomErrorCode.UniqueViolation
-                or LoomErrorCode.IndexNotBuilt
-                or LoomErrorCode.OutdatedMap
-                or LoomErrorCode.LeaseNotFound;
+        code is LoomErrorCode.UniqueViolation or LoomErrorCode.OutdatedMap or LoomErrorCode.LeaseNotFound;
 }

@@ -10,21 +10,16 @@ namespace Loom.Server.Cli.Revert;
 /// <param name="Value">The value to put, or null to delete the key.</param>
 internal sealed record RevertWrite(ReadOnlyMemory<byte> Key, long SeenRevision, ReadOnlyMemory<byte>? Value)
 {
-    /// <summary>The values of a record in the indexes of its map. They are empty for any other key.</summary>
-    public ReadOnlyMemory<byte> IndexedValues { get; init; }
-
     /// <summary>
     /// The lease of the put, which is none unless the key had a lease before the mistake. A key that also has a lease
     /// now keeps that one, so that its expiry does not move.
     /// </summary>
     public LeaseId Lease { get; init; }
 
-    public int Bytes => (2 * Key.Length) + (Value?.Length ?? 0) + IndexedValues.Length;
+    public int Bytes => (2 * Key.Length) + (Value?.Length ?? 0);
 
     public Compare Condition => Conditions.ModRevision(Key) == SeenRevision;
 
     public Operation Operation =>
-        Value is { } value
-            ? new PutOperation(Key, value) { Lease = Lease, IndexedValues = IndexedValues }
-            : new DeleteOperation(KeyRange.Single(Key));
+        Value is { } value ? new PutOperation(Key, value) { Lease = Lease } : new DeleteOperation(KeyRange.Single(Key));
 }

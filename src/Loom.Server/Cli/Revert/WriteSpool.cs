@@ -1,5 +1,4 @@
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Rules;
 
 namespace Loom.Server.Cli.Revert;
@@ -28,16 +27,17 @@ internal sealed class WriteSpool : IDisposable
     /// <summary>An upper bound on the bytes that the revert's writes add to the store's data.</summary>
     public long AddedBytes { get; private set; }
 
-    public void Add(RevertWrite write)
+    public void Add(RevertWrite write, RevertedMap? map = null)
     {
         Write(write.Key);
         writer.Write(write.SeenRevision);
         writer.Write(write.Value is not null);
         Write(write.Value ?? default);
-        Write(write.IndexedValues);
         writer.Write(write.Lease.Number);
         Count++;
-        AddedBytes += write.Operation is PutOperation put ? SpaceCost.Of(new PutCommand(put)) + BytesOfEntries(put) : 0;
+        AddedBytes += write.Operation is PutOperation put
+            ? SpaceCost.Of(new PutCommand(put)) + (map?.BytesOfEntries(put) ?? 0)
+            : 0;
     }
 
     public IEnumerable<RevertWrite> ReadAll()
@@ -53,7 +53,6 @@ internal sealed class WriteSpool : IDisposable
             byte[] value = Read();
             yield return new RevertWrite(key, seenRevision, isPut ? value : default(ReadOnlyMemory<byte>?))
             {
-                IndexedValues = Read(),
                 Lease = new LeaseId(reader.ReadInt64()),
             };
         }
@@ -69,20 +68,5 @@ internal sealed class WriteSpool : IDisposable
     {
         writer.Write(bytes.Length);
         writer.Write(bytes.Span);
-    }
-
-    /// <summary>
-    /// Returns the most that a put's index entries add. The store measures them for each write, but a revert must know
-    /// before its first write whether all will fit. Each value may become an entry, and is also in the record's list.
-    /// </summary>
-    private static long BytesOfEntries(PutOperation put)
-    {
-        if (put.IndexedValues.IsEmpty)
-        {
-            return 0;
-        }
-
-        long keys = 1 + (IndexedValues.Read(put.IndexedValues)?.Indexes.ValueCount ?? 0);
-        return (2L * put.IndexedValues.Length) + (keys * (SpaceCost.PutOverheadBytes + put.Key.Length));
     }
 }

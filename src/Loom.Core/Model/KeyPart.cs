@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Store.Records;
+namespace Loom.Store.Model;
 
 /// <summary>Encodes one part of a key as text whose UTF-8 bytes sort like the values, and decodes it.</summary>
 /// <remarks>
@@ -9,6 +9,9 @@ namespace Loom.Store.Records;
 /// </remarks>
 internal static class KeyPart
 {
+    /// <summary>The character between the parts of a tuple.</summary>
+    public const char Separator = '\0';
+
     /// <summary>
     /// The text of a null in an index. No escaped string equals it. It sorts before all values except the empty string,
     /// which has no bytes.

@@ -1,12 +1,12 @@
 using System.Text;
 
-namespace Loom.Store.Records;
+namespace Loom.Store.Model;
 
 /// <summary>Changes case and trims text for indexes, with tables that no update of a machine changes.</summary>
 /// <remarks>
 /// Even <c>ToLowerInvariant</c> asks the machine's ICU library, and each version of Unicode adds letters. Two servers
 /// would then compute different entries for one record. These tables are what .NET 10 does in its invariant
-/// globalization mode. They are a stored format: newer tables need a new <see cref="Model.TermKind"/>.
+/// globalization mode. They are a stored format: newer tables need a new <see cref="TermKind"/>.
 /// </remarks>
 internal static class FixedUnicode
 {

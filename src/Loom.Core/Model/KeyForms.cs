@@ -1,4 +1,4 @@
-namespace Loom.Store.Records;
+namespace Loom.Store.Model;
 
 /// <summary>
 /// The names of the ways in which a part of a key is written (<see cref="KeyPart"/>). The definition of an index stores

@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Loom.Store.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Store.Model;
 
 /// <summary>Converts the single values with which the selector of an index computes: from JSON or a key, and to text.</summary>
 /// <remarks>
@@ -25,21 +24,21 @@ internal static class SelectorValues
             KeyForms.Integer when term.Numbers is { } numbers => NumberOfEnum(json.GetString()!, numbers),
             KeyForms.Integer => Int128.Parse(json.GetString()!, Invariant),
             KeyForms.Bool => json.GetBoolean(),
-            KeyForms.Guid => Guid.Parse(json.GetString()!),
+            KeyForms.Guid => json.GetGuid(),
             KeyForms.Date => DateOnly.ParseExact(json.GetString()!, "O", Invariant),
             KeyForms.Time => TimeOf(json),
             KeyForms.Decimal => decimal.Parse(json.ToString(), NumberStyles.Float, Invariant),
             KeyForms.Double => double.Parse(json.ToString(), NumberStyles.Float, Invariant),
             KeyForms.Float => float.Parse(json.ToString(), NumberStyles.Float, Invariant),
             KeyForms.Duration => TimeSpan.ParseExact(json.GetString()!, "c", Invariant),
-            KeyForms.TimeOfDay => TimeOnly.Parse(json.GetString()!, Invariant),
+            KeyForms.TimeOfDay => TimeOnly.FromTimeSpan(TimeSpan.ParseExact(json.GetString()!, "c", Invariant)),
             _ => throw new ArgumentOutOfRangeException(nameof(term)),
         };
 
     /// <summary>Reads the part of a record's id that the term names.</summary>
     public static object FromKey(IndexTerm term, string id)
     {
-        string text = id.Split(KeyFormat.Separator).ElementAtOrDefault(term.Position)
+        string text = id.Split(KeyPart.Separator).ElementAtOrDefault(term.Position)
             ?? throw new FormatException("The key has too few parts.");
         return term.Form switch
         {
