@@ -44,7 +44,14 @@ internal sealed record DurableLogOptions
 
     /// <summary>
     /// The number of spare files that are kept with their disk space allocated. They are the log's reserve on a full
-    /// disk (rule S6). A freed segment is deleted if there are enough spares.
+    /// disk (rule S6).
     /// </summary>
     public int SpareSegments { get; init; } = 2;
+
+    /// <summary>
+    /// The max number of freed segments that are kept beyond <see cref="SpareSegments"/>. A checkpoint frees several
+    /// segments at once, and the log needs as many until the next one. Each that is deleted in between must be replaced
+    /// by a new file, which is written twice: first with zeros, and then with entries.
+    /// </summary>
+    public int ExtraSpareSegments { get; init; } = 3;
 }

@@ -309,17 +309,12 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     private void Recycle(long sequence)
     {
         string path = SegmentHeader.PathOf(directory, sequence);
-        bool keep;
-        lock (gate)
-        {
-            keep = !isWiping && ready.Count < options.SpareSegments;
-        }
         if (!files.FileExists(path))
         {
             // Another program has deleted the segment (rule L12).
             files.FlushDirectory(directory);
         }
-        else if (keep && LengthOf(path) == options.SegmentBytes)
+        else if (LengthOf(path) == options.SegmentBytes && TryMakeRoom())
         {
             string name = NextName();
             files.Rename(path, $"{directory}/{name}");
@@ -336,6 +331,40 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         {
             freed.Dequeue();
         }
+    }
+
+    /// <summary>
+    /// Returns whether the pool can keep a freed segment. A full pool deletes a spare that is not filled yet, because
+    /// the freed segment is just as good a reserve and needs no zeros.
+    /// </summary>
+    private bool TryMakeRoom()
+    {
+        string path;
+        lock (gate)
+        {
+            if (isWiping)
+            {
+                return false;
+            }
+            if (ready.Count < options.SpareSegments + options.ExtraSpareSegments)
+            {
+                return true;
+            }
+
+            int unfilled = ready.FindIndex(spare => !spare.IsFilled);
+            if (unfilled < 0)
+            {
+                return false;
+            }
+            path = $"{directory}/{ready[unfilled].Name}";
+            ready.RemoveAt(unfilled);
+        }
+
+        if (files.FileExists(path))
+        {
+            files.Delete(path);
+        }
+        return true;
     }
 
     /// <summary>Fills the next part of a spare segment file with zeros. Returns false if no spare needs that.</summary>

@@ -139,6 +139,7 @@ internal sealed class SimCluster
             // Few, where disks become full: a log that has two to spare hardly ever meets the end of them in the life
             // of a seed.
             SpareSegments = Swarm.FullDiskEvery > 0 ? 1 : 2,
+            ExtraSpareSegments = Swarm.FullDiskEvery > 0 ? 0 : 3,
         };
 
     public bool WorkloadEnded { get; set; }
