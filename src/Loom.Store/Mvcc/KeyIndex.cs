@@ -26,7 +26,7 @@ namespace Loom.Store.Mvcc;
 ///   C       head 9    older [6T]        create 9, version 1
 /// </code>
 /// <para>The tombstone at 6 stays, because a watch from 6 must deliver it. A compaction at 7 drops it.</para>
-/// <para>A key of 24 bytes takes about 100 bytes: 80 for the entry, 13 in the table and 7 in a leaf. Each older change
+/// <para>A key of 24 bytes takes about 108 bytes: 88 for the entry, 13 in the table and 7 in a leaf. Each older change
 /// adds 12.</para>
 /// </remarks>
 internal sealed partial class KeyIndex
@@ -455,8 +455,7 @@ internal sealed partial class KeyIndex
 
         if (node is KeyBranch branch)
         {
-            int first = start.IsEmpty ? 0 : ChildOf(branch, start);
-            int last = end.IsEmpty ? branch.Count - 1 : ChildOf(branch, end);
+            (int first, int last) = Overlap(branch, start, end);
             long sum = 0;
             for (int i = first; i <= last; i++)
             {

@@ -122,6 +122,7 @@ internal sealed partial class KeyIndex
             if (moved)
             {
                 branch.Remove(position);
+                stamps.Free(child.Stamp);
             }
             else
             {
@@ -138,9 +139,17 @@ internal sealed partial class KeyIndex
             child = branch;
         }
 
+        ShortenTree();
+    }
+
+    /// <summary>Removes the top node for as long as it is a branch with fewer than two children.</summary>
+    private void ShortenTree()
+    {
         while (top is KeyBranch { Count: <= 1 } lonely)
         {
-            top = lonely.Count == 1 ? lonely.Children[0]! : new KeyLeaf(building);
+            stamps.Free(lonely.Stamp);
+            top = lonely.Count == 1 ? lonely.Children[0]! : new KeyLeaf(building) { Stamp = stamps.Add() };
+            stamps.SetParent(top.Stamp, SubtreeStamps.None);
         }
     }
 
@@ -171,6 +180,7 @@ internal sealed partial class KeyIndex
         }
 
         branch.Remove(left + 1);
+        stamps.Free(second.Stamp);
         return true;
     }
 

@@ -166,12 +166,11 @@ internal sealed partial class KeyIndex
 
                 open[^1].Discriminate(index.entries);
                 index.top = open[^1];
-                while (index.top is KeyBranch { Count: 1 } lonely)
-                {
-                    index.top = lonely.Children[0]!;
-                }
             }
 
+            // The top node is never closed, and so keeps the stamp that a new index has for it.
+            index.Restamp(index.top);
+            index.ShortenTree();
             index.changed = true;
             index.Publish();
             return index;
@@ -223,6 +222,8 @@ internal sealed partial class KeyIndex
                 open.Add(new(index.building));
             }
 
+            node.Stamp = index.stamps.Add();
+            index.Restamp(node);
             KeyBranch branch = open[level];
             branch.Insert(branch.Count, FirstKey(node), node);
             branch.Live += node.Live;

@@ -34,6 +34,9 @@ internal abstract class KeyNode(long generation)
     /// </summary>
     public long LiveSince;
 
+    /// <summary>The number of this node's stamp in <see cref="SubtreeStamps"/>. Its copies have the same.</summary>
+    public int Stamp;
+
     /// <summary>Returns true if it is certain that no key below this node is live at a revision.</summary>
     public bool IsEmptyAt(long revision) => Live == 0 && LiveSince <= revision;
 
@@ -43,6 +46,7 @@ internal abstract class KeyNode(long generation)
         copy.Count = Count;
         copy.Live = Live;
         copy.LiveSince = LiveSince;
+        copy.Stamp = Stamp;
     }
 }
 

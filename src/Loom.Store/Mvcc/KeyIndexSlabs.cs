@@ -62,7 +62,8 @@ internal sealed class EntrySlab
     private const int WordBytes = 8;
     private const int ChunkBytes = WordBytes << OffsetBits;
     private const int MaxChunks = 1 << (32 - OffsetBits);
-    private const int HeaderBytes = 56;
+    private const int HeaderBytes = 60;
+    private const int SmallestBlockBytes = 64;
 
     private readonly Stack<int>?[] free = new Stack<int>?[160];
     private readonly Stack<int> freeChunks = new();
@@ -84,6 +85,11 @@ internal sealed class EntrySlab
     /// can reach the key, only <see cref="Write"/> may change them.
     /// </summary>
     public ref KeyState this[int entry] => ref HeaderOf(entry).State;
+
+    /// <summary>
+    /// Returns a reference to the <see cref="KeyNode.Stamp"/> of the leaf that holds a key. Only the writer uses it.
+    /// </summary>
+    public ref int LeafStampOf(int entry) => ref HeaderOf(entry).LeafStamp;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> KeyOf(int entry) => BytesBehind(ref HeaderOf(entry));
@@ -122,7 +128,7 @@ internal sealed class EntrySlab
     {
         ref byte start = ref Unsafe.As<Header, byte>(ref HeaderOf(entry));
         Prefetch.Line(in start);
-        Prefetch.Line(in Unsafe.Add(ref start, HeaderBytes + WordBytes - 1));
+        Prefetch.Line(in Unsafe.Add(ref start, SmallestBlockBytes - 1));
     }
 
     public int Add(ReadOnlySpan<byte> key, in KeyState state)
@@ -252,6 +258,7 @@ internal sealed class EntrySlab
         public int Sequence;
         public int KeyBytes;
         public KeyState State;
+        public int LeafStamp;
     }
 }
 

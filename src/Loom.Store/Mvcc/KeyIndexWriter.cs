@@ -65,6 +65,7 @@ internal sealed partial class KeyIndex
         foreach (int entry in found[..count])
         {
             histories.Expect(entries[entry].Older, entries[entry].OlderCount);
+            stamps.Expect(entries.LeafStampOf(entry));
         }
     }
 
@@ -201,6 +202,7 @@ internal sealed partial class KeyIndex
         next.Older = histories.Append(old.Older, old.OlderCount, old.Head, left);
         next.OlderCount = old.OlderCount + 1;
         entries.Write(entry, next);
+        stamps.Note(entries.LeafStampOf(entry), next.Head);
         RetireLeft();
         if (!old.HasHistory)
         {
@@ -269,6 +271,8 @@ internal sealed partial class KeyIndex
     {
         OwnPath();
         AddToSums(entries[entry].Head.IsDeleted ? 0 : 1);
+        entries.LeafStampOf(entry) = pathLeaf.Stamp;
+        stamps.Note(pathLeaf.Stamp, entries[entry].Head);
         if (pathPosition == 0)
         {
             LowerFirstKeys(entry);
@@ -280,7 +284,7 @@ internal sealed partial class KeyIndex
             return;
         }
 
-        KeyLeaf right = new(building);
+        KeyLeaf right = new(building) { Stamp = stamps.Add() };
         pathLeaf.MoveTo(right, SplitPoint(pathPosition));
         bool goesRight = pathPosition >= pathLeaf.Count && (right.Count == 0 || pathPosition > pathLeaf.Count);
         if (goesRight)
@@ -301,7 +305,7 @@ internal sealed partial class KeyIndex
     {
         if (level < 0)
         {
-            KeyBranch grown = new(building);
+            KeyBranch grown = new(building) { Stamp = stamps.Add() };
             grown.Insert(0, FirstKey(left), left);
             grown.Insert(1, firstKey, right);
             grown.Discriminate(entries);
@@ -316,10 +320,11 @@ internal sealed partial class KeyIndex
         {
             branch.Insert(position, firstKey, right);
             branch.Discriminate(entries);
+            stamps.SetParent(right.Stamp, branch.Stamp);
             return;
         }
 
-        KeyBranch other = new(building);
+        KeyBranch other = new(building) { Stamp = stamps.Add() };
         branch.MoveTo(other, SplitPoint(position));
         if (position > branch.Count || other.Count == 0)
         {
@@ -363,6 +368,7 @@ internal sealed partial class KeyIndex
 
     private void Sum(KeyLeaf leaf)
     {
+        Restamp(leaf);
         leaf.Live = 0;
         leaf.LiveSince = newest.Main;
         for (int i = 0; i < leaf.Count; i++)
@@ -373,6 +379,7 @@ internal sealed partial class KeyIndex
 
     private void Sum(KeyBranch branch)
     {
+        Restamp(branch);
         branch.Live = 0;
         branch.LiveSince = newest.Main;
         for (int i = 0; i < branch.Count; i++)

@@ -18,7 +18,7 @@ internal sealed class VersionPages(KeyIndex index, long compacted, long revision
     private RecordKey after = RecordKey.BeforeAll;
 
     /// <summary>The key at which the walk over the index's versions continues with its next page.</summary>
-    public ReadOnlyMemory<byte> Start { get; set; }
+    private byte[] start = [];
 
     /// <summary>
     /// The number of the last change that the walk includes of its newest revision. The limit is needed because an
@@ -33,10 +33,10 @@ internal sealed class VersionPages(KeyIndex index, long compacted, long revision
     public bool Next()
     {
         Page page = new(pageVersions, visit);
-        index.VisitVersions(Start.Span, after, compacted, revision, ref page, LastSub);
+        index.VisitVersions(start, after, compacted, revision, ref page, LastSub);
         if (page.Last is { } last)
         {
-            (Start, after) = last;
+            (start, after) = last;
         }
 
         return page.Last is not null;

@@ -10,8 +10,8 @@ namespace Loom.Store.Watch;
 /// (rule S2). It works in bounded steps on the reader's thread, while the applier goes on.
 /// </summary>
 /// <remarks>
-/// There are two ways. If the range has few versions, the index finds them. For a wide range or a short time it is
-/// faster to read the revisions one by one, because records are stored by revision.
+/// There are two ways. If the range has few changes, the index finds them, however many keys the range has. For a busy
+/// range or a short time it is faster to read the revisions one by one, because records are stored by revision.
 /// </remarks>
 internal static class WatchHistory
 {
@@ -27,8 +27,9 @@ internal static class WatchHistory
     private const int FirstReads = 8;
     private const int MaxReads = 64;
 
-    // If the range has more versions than this, reading the revisions one by one is the better way.
-    private const int IndexBudget = 16_384;
+    // If a search of the index needs more than this, reading the revisions one by one is the better way. It is enough
+    // for about 16,000 changes of neighbouring keys, or for about 2,000 that each lie in another leaf of the tree.
+    private const int IndexBudget = 16_384 * KeyIndex.KeysPerChange;
 
     // The max number of changes of one revision that are read together, once it is known to have many.
     private const int SubPage = 256;
@@ -131,7 +132,14 @@ internal static class WatchHistory
     )
     {
         List<RecordKey> keys = [];
-        Find(state.Index, query.Range, revision, revision, revision, keys).WalkAll();
+        KeyRange rest = query.Range;
+
+        // Each key has at most one change left in this revision, so the next page finds none twice.
+        while (state.Index.FindChanges(rest, revision, revision, revision, IndexBudget, keys) is { } next)
+        {
+            rest = rest with { Start = next };
+        }
+
         keys.Sort();
         ReadRecords(state.Records, query, CollectionsMarshal.AsSpan(keys), found);
         return revision;
@@ -153,7 +161,7 @@ internal static class WatchHistory
     {
         List<RecordKey> keys = [];
         through = upTo;
-        if (Find(state.Index, query.Range, from - 1, from, upTo, keys).Next())
+        if (state.Index.FindChanges(query.Range, from - 1, from, upTo, IndexBudget, keys) is not null)
         {
             return false;
         }
@@ -339,32 +347,4 @@ internal static class WatchHistory
     }
 
     private static LoomException Corruption(RecordGoneException gone) => RecordCodec.Malformed(gone.At, "is gone");
-
-    /// <summary>
-    /// Returns a walk over the index that adds the positions of a range's versions to <paramref name="found"/>, from
-    /// the revision <paramref name="from"/> on. One page of the walk has <see cref="IndexBudget"/> versions.
-    /// </summary>
-    private static VersionPages Find(
-        KeyIndex index,
-        KeyRange range,
-        long compacted,
-        long from,
-        long upTo,
-        List<RecordKey> found
-    )
-    {
-        return new(index, compacted, upTo, IndexBudget, Visit) { Start = range.Start };
-
-        bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool _)
-        {
-            // The walk starts at the range's first key, so a key outside the range means that it is finished.
-            bool isInside = range.Contains(key);
-            if (isInside && at.Main >= from)
-            {
-                found.Add(at);
-            }
-
-            return isInside;
-        }
-    }
 }

@@ -111,6 +111,9 @@ public sealed class KeyIndexConcurrencyTests
                 index.Visit(Key(group, 0), Key(group, PerGroup), revision, ref check);
                 bool found = index.TryFind(Key(group, 3), revision, out RecordKey at);
                 long count = index.Count(Key(group, 0), Key(group, PerGroup), revision);
+                KeyRange range = new(Key(group, 0), Key(group, PerGroup));
+                List<RecordKey> changes = [];
+                index.FindChanges(range, last - 1, last, revision, int.MaxValue, changes);
 
                 // Whoever reads below a compaction that came meanwhile is turned away.
                 if (revision >= Volatile.Read(ref compacted))
@@ -121,10 +124,11 @@ public sealed class KeyIndexConcurrencyTests
                         || found != live
                         || (found && at != new RecordKey(last, 3))
                         || count != check.Keys
+                        || (last >= Volatile.Read(ref compacted) && changes.Count != PerGroup)
                     )
                     {
                         failure =
-                            $"group {group} at {revision}: {check.Keys} keys, wrong {check.Wrong}, found {found} {at}, count {count}; last change {last}, live {live}";
+                            $"group {group} at {revision}: {check.Keys} keys, wrong {check.Wrong}, found {found} {at}, count {count}, {changes.Count} changes; last change {last}, live {live}";
                     }
 
                     Interlocked.Increment(ref checks);

@@ -126,7 +126,7 @@ public sealed class KeyIndexTests
         KeyIndex index = new();
         byte[][] keys =
         [
-            .. ((int[])[1, 8, 9, 456, 457, 4040, 4041, 262_088, 262_089, 1_500_000]).Select(n =>
+            .. ((int[])[1, 4, 5, 452, 453, 4036, 4037, 262_084, 262_085, 1_500_000]).Select(n =>
                 Key(new string('k', n))
             ),
         ];

@@ -1,3 +1,4 @@
+using System.Text;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
@@ -103,6 +104,40 @@ internal sealed class WatchHistoryTests
             found.Select(change => change.Plain.KeyValue.ModRevision.Number),
             Is.EqualTo(isOwn ? Enumerable.Range(2, Count) : [])
         );
+    }
+
+    [Test]
+    public void A_watch_of_a_large_quiet_range_reads_only_its_own_change()
+    {
+        PutMany(20_000);
+        long from = machine.Revision + 1;
+        for (int i = 0; i < 300; i++)
+        {
+            Apply(new PutCommand(new PutOperation(A, B)));
+        }
+
+        Apply(new PutCommand(new PutOperation("many/777"u8.ToArray(), B)));
+        List<PublishedEvent> found = [];
+        WatchQuery query = new(KeyRange.Prefix("many/"));
+        long through = WatchHistory.Read(machine.Current, query, from, machine.Revision, found);
+        Assert.That((through, found.Count), Is.EqualTo((machine.Revision, 1)));
+        Assert.That(records.BytesRead, Is.LessThan(100));
+    }
+
+    [Test]
+    public void A_compacted_revision_of_several_pages_gives_each_change_once()
+    {
+        PutMany(20_000);
+        Apply(new CompactCommand(2));
+        List<PublishedEvent> found = [];
+        WatchHistory.Read(machine.Current, new WatchQuery(KeyRange.All), 2, 2, found);
+        Assert.That(found, Has.Count.EqualTo(20_000));
+    }
+
+    private void PutMany(int count)
+    {
+        IEnumerable<byte[]> keys = Enumerable.Range(0, count).Select(i => Encoding.UTF8.GetBytes($"many/{i}"));
+        Apply(new TransactionCommand(new Transaction([], [.. keys.Select(key => new PutOperation(key, A))], [])));
     }
 
     private void Apply(Command command) => ModelTests.Apply(machine, [command], applied++, wantsResult: false);

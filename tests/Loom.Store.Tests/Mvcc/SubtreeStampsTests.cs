@@ -1,0 +1,158 @@
+using System.Text;
+using Loom.Store.Mvcc;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Mvcc;
+
+/// <summary>
+/// Searches that skip unchanged subtrees, against a plain list of all changes. Three replicas get the same writes, and
+/// so have the same state in different trees: one never trims, one trims in steps, and one is also reloaded.
+/// </summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class SubtreeStampsTests
+{
+    // This many keys make a tree of three levels.
+    private const int KeyCount = 10_000;
+    private static readonly byte[][] Keys =
+    [
+        .. Enumerable.Range(0, KeyCount + 1).Select(i => Encoding.UTF8.GetBytes($"k/{i:D5}")),
+    ];
+
+    private readonly KeyIndex[] replicas = [new(), new(), new()];
+    private readonly List<KeyVersion>[] model = [.. Keys.Select(_ => new List<KeyVersion>())];
+    private long revision = 1;
+    private long compacted = 1;
+
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, 2 * TestRun.Rounds);
+
+    [TestCaseSource(nameof(Seeds))]
+    [Category(Tier.Slow)]
+    public void Every_replica_answers_as_the_model_through_compactions_and_reloads(int seed)
+    {
+        Random random = new(seed);
+        for (int step = 0; step < 600; step++)
+        {
+            // Phases of puts and of deletes take turns, so that the trees gain and lose levels.
+            bool isShrinking = step / 100 % 2 == 1;
+            (int start, int end) = DrawRange(random, random.Next(KeyCount));
+            int[] keys = [.. Enumerable.Range(start, end - start).Where(key => key % 97 != step % 200)];
+            if (random.Next(2) == 0)
+            {
+                random.Shuffle(keys);
+            }
+
+            Write(keys, isDelete: random.Next(10) < (isShrinking ? 8 : 2));
+            if (random.Next(10) == 0)
+            {
+                compacted = random.NextInt64(compacted, revision + 1);
+            }
+
+            replicas[1].Compact(compacted, 1 + random.Next(3000), []);
+            replicas[2].Compact(compacted, 1 + random.Next(300), []);
+            if (random.Next(50) == 0)
+            {
+                replicas[2] = Reload();
+            }
+
+            for (int question = 0; question < 4; question++)
+            {
+                (int low, int high) = DrawRange(random, random.Next(start, end));
+                long upTo = Math.Max(compacted, revision - random.Next(2));
+                long from = upTo + 1 - UpTo(random, (int)upTo);
+                CheckChanges(low, high, Math.Max(compacted, from), upTo);
+            }
+        }
+
+        Write(Enumerable.Range(0, KeyCount), isDelete: true);
+        foreach (KeyIndex index in replicas)
+        {
+            while (index.KeyCount > 0)
+            {
+                index.Compact(revision + 1, 1000, []);
+            }
+
+            Assert.That(index.NodeCount, Is.EqualTo(1), "each node has given its stamp back");
+        }
+    }
+
+    [Test]
+    public void A_search_for_changes_passes_only_the_leaf_that_has_changed()
+    {
+        Write(Enumerable.Range(0, KeyCount), isDelete: false);
+        Write([5000], isDelete: false);
+        foreach (KeyIndex index in (KeyIndex[])[replicas[0], Reload()])
+        {
+            const int Budget = KeyNode.Width + KeyIndex.KeysPerChange;
+            List<RecordKey> found = [];
+            Assert.That(index.FindChanges(KeyRange.All, compacted, revision, revision, Budget, found), Is.Null);
+            Assert.That(found.Single(), Is.EqualTo(new RecordKey(revision, 0)));
+            Assert.That(index.FindChanges(KeyRange.All, compacted, 2, revision, Budget, found), Is.Not.Null);
+        }
+    }
+
+    /// <summary>Draws a number from 1 on, with each order of magnitude equally often.</summary>
+    private static int UpTo(Random random, int max) => (int)Math.Pow(max, random.NextDouble());
+
+    private static (int Start, int End) DrawRange(Random random, int around)
+    {
+        int reach = UpTo(random, KeyCount);
+        return (Math.Max(0, around - random.Next(reach)), Math.Min(KeyCount, around + 1 + random.Next(reach)));
+    }
+
+    private static KeyRange RangeOf(int start, int end) =>
+        end == start + 1 ? KeyRange.Single(Keys[start]) : new(Keys[start], end == KeyCount ? new byte[1] : Keys[end]);
+
+    private void Write(IEnumerable<int> keys, bool isDelete)
+    {
+        revision++;
+        int sub = 0;
+        foreach (int key in keys.Where(key => !isDelete || model[key] is [.., { IsDeleted: false }]))
+        {
+            RecordKey at = new(revision, sub++);
+            model[key].Add(new KeyVersion(at, isDelete, revision, 1, default));
+            foreach (KeyIndex index in replicas)
+            {
+                if (isDelete)
+                {
+                    index.Delete(Keys[key], at);
+                }
+                else
+                {
+                    index.Put(Keys[key], at, revision, 1);
+                }
+            }
+        }
+
+        Array.ForEach(replicas, index => index.Publish());
+    }
+
+    /// <summary>Builds the index that a start would build: it has only what the compaction has left.</summary>
+    private KeyIndex Reload()
+    {
+        KeyIndex.Loader loader = new(KeyCount);
+        for (int key = 0; key < KeyCount; key++)
+        {
+            int oldest = model[key].FindLastIndex(version => version.At.Main <= compacted);
+            KeyVersion[] kept = [.. model[key].Skip(oldest).Where(one => !one.IsDeleted || one.At.Main >= compacted)];
+            if (kept.Length > 0)
+            {
+                loader.Add(loader.Find(Keys[key], out _), kept);
+            }
+        }
+
+        return loader.Complete();
+    }
+
+    private void CheckChanges(int start, int end, long from, long upTo)
+    {
+        IEnumerable<RecordKey> all = model[start..end].SelectMany(versions => versions).Select(version => version.At);
+        RecordKey[] expected = [.. all.Where(at => at.Main >= from && at.Main <= upTo)];
+        foreach (KeyIndex index in replicas)
+        {
+            List<RecordKey> found = [];
+            index.FindChanges(RangeOf(start, end), compacted, from, upTo, int.MaxValue, found);
+            Assert.That(found.SequenceEqual(expected), $"keys {start} to {end}, revisions {from} to {upTo}");
+        }
+    }
+}
