@@ -9,8 +9,8 @@ namespace Loom;
 /// but only if nothing that it has read has changed. Otherwise the function runs again with a new transaction.
 /// </summary>
 /// <remarks>
-/// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys, and
-/// ranges or queries with a million keys in all. After the function has returned, every method throws
+/// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys and
+/// ranges, and a range or query may have any number of keys. After the function has returned, every method throws
 /// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception.
 /// </remarks>
 public sealed partial class LoomTransaction

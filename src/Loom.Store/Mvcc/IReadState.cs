@@ -60,6 +60,12 @@ internal interface IReadState
     long Count(KeyRange range, long revision);
 
     /// <summary>
+    /// Returns whether a range has a live key whose mod revision is above <paramref name="seen"/>. It skips the parts
+    /// of the range that have not changed since.
+    /// </summary>
+    bool HasKeyNewerThan(KeyRange range, long seen);
+
+    /// <summary>
     /// Charges bytes to the memory limit of the response, which holds them until it is sent. It is called before they
     /// are read, if their size is known.
     /// </summary>

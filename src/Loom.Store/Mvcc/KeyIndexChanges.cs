@@ -43,6 +43,36 @@ internal sealed partial class KeyIndex
         }
     }
 
+    /// <summary>Returns whether a range has a live key that was last put after the revision <paramref name="seen"/>.</summary>
+    /// <param name="range">The keys.</param>
+    /// <param name="seen">The newest mod revision that does not count.</param>
+    /// <param name="revision">The revision to read at. Any thread may call this method, but only the writer may pass
+    /// long.MaxValue, which also shows unpublished versions and costs O(log n), amortized.</param>
+    /// <param name="walks">Is charged for the nodes and keys that are passed. Their number differs between replicas.</param>
+    public bool HasKeyNewerThan(KeyRange range, long seen, long revision, WorkMeter? walks = null)
+    {
+        if (range.IsEmpty())
+        {
+            return false;
+        }
+
+        NewerSearch search = new(seen, revision, walks);
+        if (search.IsWriter)
+        {
+            return HasNewerKey(top, range.Start.Span, EndOf(range), search);
+        }
+
+        ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
+        try
+        {
+            return HasNewerKey(Volatile.Read(ref root).Top, range.Start.Span, EndOf(range), search);
+        }
+        finally
+        {
+            KeyIndexReaders.Exit(ref place);
+        }
+    }
+
     /// <summary>Returns the smallest key above a range, or an empty span if the range has no upper bound.</summary>
     private static ReadOnlySpan<byte> EndOf(KeyRange range)
     {
@@ -85,6 +115,44 @@ internal sealed partial class KeyIndex
         }
     }
 
+    private bool HasNewerKey(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, in NewerSearch search)
+    {
+        // A key that is deleted now may still be live at a reader's revision.
+        long newestBelow = search.IsWriter ? stamps.NewestLive(node.Stamp) : stamps.ChangedAt(node.Stamp);
+        if (newestBelow <= search.Seen || node.IsEmptyAt(search.Revision))
+        {
+            return false;
+        }
+
+        (int first, int last) = Overlap(node, start, end);
+        search.Walks?.Charge((last - first + 1) * WorkMeter.VisitBytes);
+        for (int i = first; i <= last; i++)
+        {
+            bool isFound = node is KeyBranch branch
+                ? HasNewerKey(branch.Children[i]!, i == first ? start : default, i == last ? end : default, search)
+                : IsNewerKey((KeyLeaf)node, i, search);
+            if (isFound)
+            {
+                return true;
+            }
+        }
+
+        if (search.IsWriter && start.IsEmpty && end.IsEmpty)
+        {
+            // The stamp came from a key that was deleted since. Apply cannot charge for that (rule S12), so each such
+            // delete may mislead only one search.
+            Restamp(node);
+        }
+
+        return false;
+    }
+
+    private bool IsNewerKey(KeyLeaf leaf, int position, in NewerSearch search)
+    {
+        ExpectAt(leaf, position + EntriesAhead);
+        return TryLiveAt(leaf.Entries[position], search.Revision, out KeyHead head) && head.At.Main > search.Seen;
+    }
+
     /// <summary>
     /// Returns the positions of a node's first and last child or key in [start, end). An empty start or end means no
     /// bound.
@@ -112,29 +180,38 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Links the keys or children of a node to its stamp, and makes that stamp cover their changes. It must be called
+    /// Links the keys or children of a node to its stamp, and computes that stamp from them. It must be called
     /// after they have moved into the node.
     /// </summary>
     private void Restamp(KeyNode node)
     {
         long changedAt = 0;
+        long newestLive = 0;
         for (int i = 0; i < node.Count; i++)
         {
             if (node is KeyBranch branch)
             {
-                int child = branch.Children[i]!.Stamp;
-                stamps.SetParent(child, node.Stamp);
-                changedAt = Math.Max(changedAt, stamps.ChangedAt(child));
+                KeyNode child = branch.Children[i]!;
+                stamps.SetParent(child.Stamp, node.Stamp);
+                changedAt = Math.Max(changedAt, stamps.ChangedAt(child.Stamp));
+                newestLive = Math.Max(newestLive, child.Live == 0 ? 0 : stamps.NewestLive(child.Stamp));
             }
             else
             {
                 int entry = ((KeyLeaf)node).Entries[i];
                 entries.LeafStampOf(entry) = node.Stamp;
-                changedAt = Math.Max(changedAt, entries[entry].Head.Main);
+                KeyChange head = entries[entry].Head;
+                changedAt = Math.Max(changedAt, head.Main);
+                newestLive = Math.Max(newestLive, head.IsDeleted ? 0 : head.Main);
             }
         }
 
-        stamps.Raise(node.Stamp, changedAt);
+        stamps.Update(node.Stamp, changedAt, newestLive);
+    }
+
+    private readonly record struct NewerSearch(long Seen, long Revision, WorkMeter? Walks)
+    {
+        public bool IsWriter => Revision == long.MaxValue;
     }
 
     private struct ChangeSearch(long from, StateBounds bounds, int budget, List<RecordKey> found) : IVersionVisitor

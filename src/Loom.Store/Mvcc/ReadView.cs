@@ -103,6 +103,12 @@ internal readonly struct ReadView(
 
     public long Count(KeyRange range, long at) => Count(index, range, RevisionToRead(at), meter);
 
+    public bool HasKeyNewerThan(KeyRange range, long seen)
+    {
+        meter?.ChargeSeek(range);
+        return index.HasKeyNewerThan(range, seen, revision, meter);
+    }
+
     public void Hold(long bytes) => bound?.Hold(bytes);
 
     public void Hold(KeyRange range, long at, long limit, long bytesOfEach)

@@ -29,6 +29,12 @@ internal sealed class SubtreeStamps
     /// <summary>Returns a revision after which no key below a node was put or deleted. Any thread may call it.</summary>
     public long ChangedAt(int stamp) => Volatile.Read(ref Volatile.Read(ref stamps)[stamp].ChangedAt);
 
+    /// <summary>
+    /// Returns a revision that no live key below a node is newer than. Unlike <see cref="ChangedAt"/> it ignores
+    /// deletes, and <see cref="Update"/> may lower it.
+    /// </summary>
+    public long NewestLive(int stamp) => stamps[stamp].NewestLive;
+
     /// <summary>Returns the number of a stamp for a new node, which has no parent yet.</summary>
     public int Add()
     {
@@ -63,17 +69,26 @@ internal sealed class SubtreeStamps
         {
             ref Stamp stamp = ref stamps[next];
             Volatile.Write(ref stamp.ChangedAt, change.Main);
+            if (!change.IsDeleted)
+            {
+                stamp.NewestLive = change.Main;
+            }
+
             next = stamp.Parent;
         }
     }
 
-    /// <summary>Makes one stamp cover a change at this revision, whose key has moved below its node.</summary>
-    public void Raise(int stamp, long changedAt) =>
+    /// <summary>Gives one stamp the revisions that were computed from all keys or children of its node.</summary>
+    public void Update(int stamp, long changedAt, long newestLive)
+    {
         Volatile.Write(ref stamps[stamp].ChangedAt, Math.Max(stamps[stamp].ChangedAt, changedAt));
+        stamps[stamp].NewestLive = newestLive;
+    }
 
     private struct Stamp
     {
         public long ChangedAt;
+        public long NewestLive;
         public int Parent;
     }
 }

@@ -20,6 +20,14 @@ internal static class CompareRule
             return Relates(compare.Operator, state.Count(compare.Range, 0).CompareTo(compare.Number));
         }
 
+        // This is how a transaction protects a range that it has read. The zero of an empty range passes too.
+        if (
+            compare is { Target: CompareTarget.Mod, Operator: CompareOperator.Less, Number: > 0, Range.IsSingle: false }
+        )
+        {
+            return !state.HasKeyNewerThan(compare.Range, compare.Number - 1);
+        }
+
         KeyRange rest = compare.Range;
         for (bool isFirst = true; ; isFirst = false)
         {

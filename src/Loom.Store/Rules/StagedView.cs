@@ -179,6 +179,21 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return count;
     }
 
+    public bool HasKeyNewerThan(KeyRange range, long seen)
+    {
+        if (Batch.Find(range).Count > 0)
+        {
+            // The index knows nothing of staged changes. A caller's conditions run before there are any.
+            NewerKey newer = new(seen);
+            Visit(range, 0, ref newer);
+            return newer.IsFound;
+        }
+
+        // The subtrees that the index can skip differ between replicas, so the charge is a fixed one.
+        Meter.ChargeSeek(range);
+        return index.HasKeyNewerThan(range, seen, long.MaxValue);
+    }
+
     public void Hold(long bytes) => Meter.Charge(bytes);
 
     public void Hold(KeyRange range, long revision, long limit, long bytesOfEach)
@@ -357,6 +372,17 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
             meter.Charge(WorkMeter.KeyBytes + key.Length);
             keys.Add(key.ToArray());
             return keys.Count < limit;
+        }
+    }
+
+    private struct NewerKey(long seen) : IKeyVisitor
+    {
+        public bool IsFound { get; private set; }
+
+        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
+        {
+            IsFound = head.At.Main > seen;
+            return !IsFound;
         }
     }
 

@@ -87,6 +87,8 @@ internal sealed class WriteResponses(StagedView state)
 
         public long Count(KeyRange range, long revision) => view.Count(range, revision);
 
+        public bool HasKeyNewerThan(KeyRange range, long seen) => view.HasKeyNewerThan(range, seen);
+
         public void Hold(long bytes) => view.Hold(bytes);
 
         public void Hold(KeyRange range, long revision, long limit, long bytesOfEach) =>

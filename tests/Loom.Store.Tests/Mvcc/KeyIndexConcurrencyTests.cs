@@ -114,6 +114,7 @@ public sealed class KeyIndexConcurrencyTests
                 KeyRange range = new(Key(group, 0), Key(group, PerGroup));
                 List<RecordKey> changes = [];
                 index.FindChanges(range, last - 1, last, revision, int.MaxValue, changes);
+                bool hasNewer = index.HasKeyNewerThan(range, last - 1, revision);
 
                 // Whoever reads below a compaction that came meanwhile is turned away.
                 if (revision >= Volatile.Read(ref compacted))
@@ -122,13 +123,14 @@ public sealed class KeyIndexConcurrencyTests
                         check.Wrong
                         || check.Keys != (live ? PerGroup : 0)
                         || found != live
+                        || hasNewer != live
                         || (found && at != new RecordKey(last, 3))
                         || count != check.Keys
                         || (last >= Volatile.Read(ref compacted) && changes.Count != PerGroup)
                     )
                     {
                         failure =
-                            $"group {group} at {revision}: {check.Keys} keys, wrong {check.Wrong}, found {found} {at}, count {count}, {changes.Count} changes; last change {last}, live {live}";
+                            $"group {group} at {revision}: {check.Keys} keys, wrong {check.Wrong}, found {found} {at}, count {count}, {changes.Count} changes, newer {hasNewer}; last change {last}, live {live}";
                     }
 
                     Interlocked.Increment(ref checks);

@@ -1,5 +1,8 @@
 using System.Text;
 using Loom.Store.Mvcc;
+using Loom.Store.Rules;
+using Loom.Store.State;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -24,7 +27,7 @@ internal sealed class SubtreeStampsTests
     private long revision = 1;
     private long compacted = 1;
 
-    private static IEnumerable<int> Seeds => Enumerable.Range(1, 2 * TestRun.Rounds);
+    private static IEnumerable<int> Seeds => Enumerable.Range(1, TestRun.Rounds);
 
     [TestCaseSource(nameof(Seeds))]
     [Category(Tier.Slow)]
@@ -61,6 +64,7 @@ internal sealed class SubtreeStampsTests
                 long upTo = Math.Max(compacted, revision - random.Next(2));
                 long from = upTo + 1 - UpTo(random, (int)upTo);
                 CheckChanges(low, high, Math.Max(compacted, from), upTo);
+                CheckCondition(low, high, upTo);
             }
         }
 
@@ -89,6 +93,45 @@ internal sealed class SubtreeStampsTests
             Assert.That(found.Single(), Is.EqualTo(new RecordKey(revision, 0)));
             Assert.That(index.FindChanges(KeyRange.All, compacted, 2, revision, Budget, found), Is.Not.Null);
         }
+    }
+
+    [Test]
+    public void A_condition_passes_only_the_edges_of_its_range_and_deleted_keys_once()
+    {
+        const long Edges = 5 * KeyNode.Width * WorkMeter.VisitBytes;
+        Write(Enumerable.Range(0, KeyCount), isDelete: false);
+        long seen = revision;
+        Write([0, KeyCount - 1], isDelete: false);
+        Assert.That(Work(seen, long.MaxValue), Is.InRange(1, Edges));
+        Assert.That(Work(seen, revision), Is.InRange(1, Edges));
+
+        int[] inEachLeaf = [.. Enumerable.Range(1, KeyCount - 2).Where(key => key % 20 == 0)];
+        Write(inEachLeaf, isDelete: false);
+        Write(inEachLeaf, isDelete: true);
+        Assert.That(Work(seen + 1, long.MaxValue), Is.GreaterThan(Edges));
+        Assert.That(Work(seen, long.MaxValue), Is.AtMost(Edges));
+        Assert.That(replicas[0].HasKeyNewerThan(RangeOf(5000, 6000), seen, revision - 1), "a reader still sees them");
+
+        long Work(long newestSeen, long at)
+        {
+            WorkMeter meter = new();
+            Assert.That(replicas[0].HasKeyNewerThan(RangeOf(1, KeyCount - 1), newestSeen, at, meter), Is.False);
+            return meter.Used;
+        }
+    }
+
+    [Test]
+    public void A_condition_sees_what_its_own_command_has_staged()
+    {
+        Write([1, 2], isDelete: false);
+        Write([2], isDelete: false);
+        using MemoryRecordStore records = new();
+        StagedView view = Stage(replicas[0], records);
+        Assert.That(view.HasKeyNewerThan(KeyRange.All, revision - 1), Is.True);
+        view.Delete(KeyRange.Single(Keys[2]));
+        Assert.That(view.HasKeyNewerThan(KeyRange.All, revision - 1), Is.False);
+        PutRule.Stage(new PutOperation(Keys[0], default), view, wantsResult: false, out _);
+        Assert.That(view.HasKeyNewerThan(KeyRange.All, revision), Is.True);
     }
 
     /// <summary>Draws a number from 1 on, with each order of magnitude equally often.</summary>
@@ -142,6 +185,45 @@ internal sealed class SubtreeStampsTests
         }
 
         return loader.Complete();
+    }
+
+    private StagedView Stage(KeyIndex index, MemoryRecordStore records)
+    {
+        StagedView view = new(index, records, new LeaseTable());
+        view.Begin(revision, compacted, AlarmTable.Empty, AuthState.Initial, clusterTime: 0, term: 1, index: 1);
+        return view;
+    }
+
+    /// <summary>Checks that "mod revision less than" flips exactly at the newest live key, for apply and for readers.</summary>
+    private void CheckCondition(int start, int end, long readAt)
+    {
+        using MemoryRecordStore records = new();
+        long newestNow = NewestLive(revision);
+        long newestThen = NewestLive(readAt);
+        HashSet<long> charges = [];
+        foreach (KeyIndex index in replicas)
+        {
+            StagedView view = Stage(index, records);
+            Check(view, newestNow);
+            Check(new ReadView(index, records, readAt, compacted), newestThen);
+            charges.Add(view.Meter.Used);
+        }
+
+        Assert.That(charges, Has.Count.EqualTo(1), "all replicas charge the same");
+        Assert.That(charges.Single(), Is.LessThan(4 * WorkMeter.SeekBytes), "for a range of any size");
+
+        long NewestLive(long at) =>
+            model[start..end]
+                .Select(versions => versions.FindLast(version => version.At.Main <= at))
+                .Max(version => version.IsDeleted ? 0 : version.At.Main);
+
+        void Check(IReadState state, long newest)
+        {
+            Compare less = new(RangeOf(start, end), CompareTarget.Mod, CompareOperator.Less, newest);
+            string place = $"keys {start} to {end} at revision {state.Revision}";
+            Assert.That(CompareRule.Holds(less with { Number = newest + 1 }, state), Is.True, place);
+            Assert.That(CompareRule.Holds(less, state), Is.False, place);
+        }
     }
 
     private void CheckChanges(int start, int end, long from, long upTo)

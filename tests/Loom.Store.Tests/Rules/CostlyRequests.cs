@@ -101,13 +101,15 @@ internal sealed class CostlyRequests(Random random, int keys)
     private Compare[] Conditions()
     {
         CompareTarget target = OneOf(CompareTarget.Mod, CompareTarget.Value, CompareTarget.Lease, CompareTarget.Count);
-        return
-        [
-            .. Enumerable.Repeat(
-                new Compare(Range(), target, CompareOperator.NotEqual, -1, "?"u8.ToArray()),
-                UpTo(keys / 20)
-            ),
-        ];
+        Compare condition = new(Range(), target, CompareOperator.NotEqual, -1, "?"u8.ToArray());
+        int count = UpTo(keys / 20);
+        if (target == CompareTarget.Mod && count % 2 == 0)
+        {
+            // This one has a fixed charge. It holds until a drawn write changes its range.
+            condition = condition with { Operator = CompareOperator.Less, Number = Revision + 1 };
+        }
+
+        return [.. Enumerable.Repeat(condition, count)];
     }
 
     private Operation[] Queries()
