@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.AspNetCore.Records;
 

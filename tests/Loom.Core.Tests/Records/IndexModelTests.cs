@@ -301,7 +301,7 @@ internal sealed class IndexModelTests
             Interlocked.Increment(ref compared);
         }
 
-        private async Task CompareAsync(Drawn<T> map, Revision? at)
+        private static async Task CompareAsync(Drawn<T> map, Revision? at)
         {
             LoomQuery<int, T> At(LoomQuery<int, T> query) => at is { } revision ? query.AtRevision(revision) : query;
             IReadOnlyList<LoomRecord<int, T>> all = (await At(map.All()).ToPageAsync(100)).Items;

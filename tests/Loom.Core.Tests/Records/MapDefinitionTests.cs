@@ -1,4 +1,3 @@
-using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -6,7 +6,6 @@ using Loom.AspNetCore.Records;
 using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 

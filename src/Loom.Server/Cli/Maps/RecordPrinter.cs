@@ -3,7 +3,6 @@ using System.Text;
 using Loom.AspNetCore.Records;
 using Loom.Server.Cli.Shell;
 using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 
