@@ -95,6 +95,9 @@ internal sealed class JobSuspicionTests
             cluster.Heal();
             await lost.Held.DisposeAsync();
             await Wait.UntilAsync(() => next.Parts.View.Lives(lost.Held.Worker.Id), "the worker is back");
+
+            // A lease whose grant began in the outage has already run out. The clock must wait for the next one.
+            await Wait.UntilAsync(async () => (await lost.Held.Worker.Lease.ForClaimAsync(default)).Lease.Lives);
         }
 
         Assert.That((job.Info.Takeovers, job.Held.Record.RunsAlone), Is.EqualTo((3, false)));
