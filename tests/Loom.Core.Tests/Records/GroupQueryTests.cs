@@ -108,6 +108,31 @@ internal sealed class GroupQueryTests : HotKeyFixture
             });
     }
 
+    [Test]
+    public async Task No_run_counts_records_that_an_earlier_call_has_deleted_as_a_range([Values] bool usesIndex)
+    {
+        People people = await People.FillAsync(Store);
+        LoomQuery<int, User> query = usesIndex ? people.ByAge.All() : people.Map.All();
+        HashSet<(int Number, long Count)> seen = [];
+        Hold();
+        Task[] calls =
+        [
+            Increment(),
+            Store.CommitAsync(async t =>
+            {
+                await t.UpdateAsync<int>("n", old => old + 1);
+                await t.Query(people.Map.InRange(10, 30)).DeleteAsync();
+            }),
+            Store.CommitAsync(async t =>
+                seen.Add((await t.UpdateAsync<int>("n", old => old + 1), await query.CountAsync()))
+            ),
+        ];
+        Held.SetResult();
+
+        await Task.WhenAll(calls);
+        Assert.That(seen, Is.EquivalentTo([(2, 5L), (4, 3L)]));
+    }
+
     // Without a rival, no condition may have to reject what a function has seen: it never sees a state that did not exist.
     [TestCaseSource(nameof(Seeds))]
     public Task Each_run_in_a_group_sees_what_a_serial_run_would(int seed) =>
@@ -134,16 +159,17 @@ internal sealed class GroupQueryTests : HotKeyFixture
 
         async Task CallAsync(int number)
         {
-            ModelMap.Step[] steps = [.. Enumerable.Range(0, 4).Select(_ => map.Draw(random))];
-            Queue<(ModelMap.Step, PutOperation)> rivals = new(
-                hasRival && random.Next(3) == 0 ? [map.DrawPut(random), map.DrawPut(random)] : []
-            );
+            ModelMap.Step[] steps = [.. Enumerable.Range(0, hasRival ? 2 : 4).Select(_ => map.Draw(random))];
+            (ModelMap.Step Step, PutOperation Sent) rival = map.DrawPut(random);
+
+            // If all rivals wrote during the first group, its first call would lose, and later groups would meet none.
+            int runWithRival = hasRival ? random.Next(2, 20) : 0;
             List<(string? Order, string[] Seen)> runs = [];
             Revision revision = await Store.CommitAsync(async t =>
             {
                 string? order = await t.UpdateAsync<string>("order", old => $"{old} {number}");
                 runs.Add((order, await ModelMap.RunAsync(t, steps)));
-                while (Held.Task.IsCompleted && rivals.TryDequeue(out (ModelMap.Step Step, PutOperation Sent) rival))
+                if (runs.Count == runWithRival)
                 {
                     // It goes straight into the log, because the store would hold it back during the group's turn.
                     long written = (await Node.ProposeAsync(CommandWriter.Encode(new PutCommand(rival.Sent))))
