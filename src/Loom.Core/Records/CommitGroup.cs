@@ -100,7 +100,7 @@ internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
     private async Task RunAsync(bool isEarly)
     {
         LastTurn? passedOn = null;
-        using GroupTurn turn = new(last);
+        GroupTurn turn = new(last);
         try
         {
             if (isEarly)
@@ -119,6 +119,8 @@ internal sealed class CommitGroup(CommitQueue queue, LastTurn? last = null)
         }
         finally
         {
+            // The place is left before the next group can start, which would otherwise take it for that of a rival.
+            turn.Dispose();
             queue.Release(this, passedOn);
         }
     }
