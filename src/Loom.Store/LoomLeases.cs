@@ -59,7 +59,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             .ProposeAsync(new LeaseRevokeCommand(id.Number), cancellationToken)
             .ConfigureAwait(false);
         return await access
-            .Replica.FinishLeaseAsync(id.Number, response.Outcome.Revision, cancellationToken)
+            .Replica.FinishLeaseAsync(id.Number, response.Outcome, cancellationToken)
             .ConfigureAwait(false);
     }
 

@@ -15,10 +15,16 @@ internal sealed partial class StoreReplica
     /// would do that too, but the caller expects to find none when its call has returned.
     /// </summary>
     /// <param name="id">The lease.</param>
-    /// <param name="revision">The revision of the revoke.</param>
+    /// <param name="revoke">The outcome of the revoke.</param>
     /// <param name="cancellationToken">Stops the waiting. The leader then deletes the rest.</param>
-    public async ValueTask<Revision> FinishLeaseAsync(long id, long revision, CancellationToken cancellationToken)
+    public async ValueTask<Revision> FinishLeaseAsync(long id, Outcome revoke, CancellationToken cancellationToken)
     {
+        bool hasEnded = revoke.Extra > 0;
+        if (hasEnded)
+        {
+            return new Revision(revoke.Revision);
+        }
+
         try
         {
             while (IsEnding(id))
@@ -26,10 +32,10 @@ internal sealed partial class StoreReplica
                 // An expiry, because a revoke could hit a new lease that has got the same id meanwhile.
                 LeaseExpireCommand step = new(node.Status.Term, [id]) { LargeTries = 1 };
                 _ = await ProposeCheckedAsync(step, null, cancellationToken).ConfigureAwait(false);
-                revision = Machine.Revision;
             }
 
-            return new Revision(revision);
+            // The leader may have proposed the last step, or all of them.
+            return new Revision(Machine.ReadLeases(static (_, revision) => revision));
         }
         catch (LoomException error)
         {
@@ -61,8 +67,7 @@ internal sealed partial class StoreReplica
     }
 
     private bool IsEnding(long id) =>
-        Machine.Current.NextLeaseExpiry == 0
-        && Machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease lease) && lease.IsEnding);
+        Machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease lease) && lease.IsEnding);
 
     /// <summary>
     /// Sends a refused write again with the full budget, if its budget was the reason. Otherwise it throws the refusal.

@@ -34,6 +34,7 @@ internal static class LeaseRule
 
     /// <summary>
     /// Ends a lease, and deletes its keys (<see cref="LeaseEnds"/>). A lease without keys makes no revision.
+    /// <see cref="Outcome.Extra"/> is 1 if the lease has ended, and 0 if keys are left for later steps.
     /// </summary>
     public static Decision Revoke(long id, StagedView state, bool wantsResult)
     {
@@ -43,7 +44,11 @@ internal static class LeaseRule
         }
 
         LeaseEnds.Stage([lease], state);
-        return new Decision(new Outcome(0, 0, state.Revision, 1), wantsResult ? new Revision(state.Revision) : null);
+        int ended = state.Batch.Leases[0].Ends ? 1 : 0;
+        return new Decision(
+            new Outcome(0, 0, state.Revision, ended),
+            wantsResult ? new Revision(state.Revision) : null
+        );
     }
 
     /// <summary>

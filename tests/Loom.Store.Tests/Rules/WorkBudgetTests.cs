@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Reads;
@@ -177,12 +178,16 @@ internal sealed class WorkBudgetTests
         node.Leader = MemberId.None;
         await store.Leases.GrantAsync(TimeSpan.FromHours(1), Lease);
         await FillAsync(store, 1200, 60_000, Lease);
-        await node.ProposeAsync(CommandWriter.Encode(new LeaseRevokeCommand(Lease.Number)));
+        ProposalResult revoke = await node.ProposeAsync(CommandWriter.Encode(new LeaseRevokeCommand(Lease.Number)));
         Assert.That(Count(store, Keys), Is.InRange(1, 1199));
         Assert.That((await store.Leases.KeepAliveAsync(Lease)).TimeToLive, Is.EqualTo(TimeSpan.Zero));
         await Assert.ThatAsync(() => FillAsync(store, 1, 0, Lease), ErrorCode.IsThrown(LoomErrorCode.LeaseNotFound));
         node.Leader = self;
         await Wait.UntilAsync(() => Count(store, Keys) == 0);
+
+        // The caller of the revoke finds nothing left to do, and must still get a revision without the keys.
+        Revision end = await store.Replica.FinishLeaseAsync(Lease.Number, revoke.Outcome, CancellationToken.None);
+        Assert.That(store.Range(new RangeQuery(Keys) { Revision = end, Limit = 1 }).KeyValues, Is.Empty);
     }
 
     [Test]
