@@ -56,7 +56,7 @@ internal sealed class SegmentReuseTests
     public void A_renewal_leaves_no_old_entry_in_any_spare()
     {
         SimulatedDisk disk = new(1);
-        using DurableLog log = Create(disk);
+        DurableLog log = Create(disk);
         Run(log, checkpoints: 2, segmentsPerCheckpoint: 6);
         Assert.That(FilesWithSecret().Count(IsSpare), Is.GreaterThan(Small.SpareSegments));
 
