@@ -198,7 +198,9 @@ internal sealed partial class KeyIndex
             }
             else
             {
-                int entry = ((KeyLeaf)node).Entries[i];
+                KeyLeaf leaf = (KeyLeaf)node;
+                ExpectAt(leaf, i + EntriesAhead);
+                int entry = leaf.Entries[i];
                 entries.LeafStampOf(entry) = node.Stamp;
                 KeyChange head = entries[entry].Head;
                 changedAt = Math.Max(changedAt, head.Main);

@@ -168,6 +168,7 @@ internal sealed partial class KeyIndex
     private void Descend(ReadOnlySpan<byte> key)
     {
         DescendToLeaf(key);
+        stamps.Expect(pathLeaf.Stamp);
         Locate(pathLeaf, key, out pathPosition);
     }
 
