@@ -37,6 +37,8 @@ internal static class Program
                 return await BankNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
                 return await StockNode.RunAsync(rest);
+            case ["micro", "growth"]:
+                return await Micro.GrowingCosts.RunAsync();
             case ["micro", .. var rest]:
                 return Micro.MicroBenchmarks.Run(rest);
             default:
