@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Loom.Store.Records;
 
@@ -160,6 +161,9 @@ public partial class LoomMap<TKey, TValue>
         return Add<(T1, T2)>(name, first, [second], unique, where);
     }
 
+    // An expression finds the operators of decimal by their names, which a native program would otherwise lack
+    // (findings/native-expression-decimal.sh).
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicMethods, typeof(decimal))]
     private LoomIndex<TBy, TKey, TValue> Add<TBy>(
         string name,
         LambdaExpression? list,

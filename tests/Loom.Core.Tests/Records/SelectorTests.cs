@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Store.Model;
 using Loom.Store.Records;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -13,6 +14,7 @@ namespace Loom.Core.Tests.Records;
 /// Goal: the stored definition of an index gives what its lambda gives in C#. Method: compile the lambda, and compare
 /// it with a definition that was read back from its bytes, on random records and with each kind of JSON options.
 /// </summary>
+[Needs(Need.OwnStore)]
 internal sealed partial class SelectorTests
 {
     internal enum Level : byte

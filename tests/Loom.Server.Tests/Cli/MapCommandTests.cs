@@ -243,22 +243,17 @@ internal sealed class MapCommandTests : WithMaps
     }
 
     [Test]
-    public async Task A_plain_put_is_refused_and_its_advice_works()
+    public async Task A_plain_put_keeps_the_indexes_or_is_refused_with_advice_that_works()
     {
-        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
-        const string Json = """{"Name":"Zoe","Email":"zoe@x"}""";
-        CommandRun refused = await LoomAsync($"put customers/r/00000000000000000042 {Json}");
-        Assert.That(refused.Code, Is.EqualTo(1));
-
-        await Advice.FollowAsync(
-            refused.Error,
-            "loom map put customers KEY JSON --if-revision REVISION",
-            Node.Endpoint,
-            ("KEY", "42"),
-            ("JSON", Json),
-            ("REVISION", await RevisionAsync("customers", "42"))
+        await AddCustomersAsync();
+        CommandRun refused = await LoomAsync("""put customers/r/00000000000000000042 {"Email":7}""");
+        Assert.That(
+            await Advice.FollowAsync(refused.Error, "loom map indexes customers", Node.Endpoint),
+            Does.Contain("string from _.Email")
         );
-        Assert.That(map.Get(42)!.Name, Is.EqualTo("Zoe"));
+
+        await LoomAsync("""put customers/r/00000000000000000042 {"Name":"Zoe","Email":"zoe@y"}""");
+        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "zoe@y")), Is.EqualTo(["42"]));
     }
 
     private sealed record EachType(

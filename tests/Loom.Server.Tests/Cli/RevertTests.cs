@@ -289,16 +289,14 @@ internal sealed class RevertTests : WithMaps
     }
 
     [Test]
-    public async Task An_erase_is_refused_while_an_index_holds_the_old_value_of_a_corrected_record()
+    public async Task No_index_keeps_the_old_value_of_a_corrected_record()
     {
         _ = await AddCustomersAsync();
-        KeyValue record = Node.Store.Range(KeyRange.Prefix("customers/r/")).KeyValues[0];
-        CommandRun corrected = await LoomAsync($$"""map put customers 7 {} --if-revision {{record.ModRevision}}""");
+        Assert.That(All(), Has.Some.Contains("ann@x"));
 
-        CommandRun refused = await LoomAsync("erase --yes");
+        await CorrectAsync("customers", "7", "{}");
 
-        Assert.That(refused.Error, Does.Contain("loom map indexes customers"), corrected.Error);
-        Assert.That(Node.Store.Status.CompactRevision.Number, Is.AtMost(0));
+        Assert.That(All(), Has.None.Contains("ann@x"));
     }
 
     [TestCase("-1h", 0, "2026-12-24T09:00:00Z")]

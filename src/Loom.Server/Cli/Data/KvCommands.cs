@@ -159,8 +159,8 @@ internal static class KvCommands
             string name = Encoding.UTF8.GetString(map.Name.Span);
             throw new CommandException(
                 refusal.ExitCode,
-                $"the key is a record of the map {name}, whose indexes would miss a plain put. Nothing was applied",
-                $"read its revision with loom map get {ShellWord.Of(name)} KEY, and then run: loom map put {ShellWord.Of(name)} KEY JSON --if-revision REVISION",
+                $"the key is a record of the map {name}, and one of its indexes cannot read this value. Nothing was applied",
+                $"write JSON whose members have the types that this shows: loom map indexes {ShellWord.Of(name)}",
                 refusal.Code
             );
         }
