@@ -41,6 +41,12 @@ internal sealed record IndexDefinition(
     /// </summary>
     public static string NameOf(string id) => id[..Math.Max(0, id.Length - HashDigits - 2)];
 
+    /// <summary>Returns whether a text has the form of an id. A key with any other name is no part of an index.</summary>
+    public static bool IsId(string id) =>
+        id.Length > HashDigits + 2
+        && id[^(HashDigits + 2)..] is [':', 'u' or 'n', .. var hash]
+        && hash.All(char.IsAsciiHexDigitLower);
+
     public static bool IsUniqueId(string id) => id.Length > HashDigits && id[^(HashDigits + 1)] == 'u';
 
     /// <summary>Parses a stored definition. It returns null if the bytes are no definition.</summary>

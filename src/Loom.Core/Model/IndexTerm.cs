@@ -64,6 +64,9 @@ internal sealed record IndexTerm(
     /// <summary>The name that a member has in the JSON.</summary>
     public string? Name { get; init; }
 
+    /// <summary>Whether an ASCII name also matches in another case, as it does for the application's serializer.</summary>
+    public bool IgnoresCase { get; init; }
+
     /// <summary>The zero-based position in a key that is a tuple, or in an array.</summary>
     public int Position { get; init; }
 

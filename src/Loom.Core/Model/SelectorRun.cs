@@ -38,12 +38,13 @@ internal sealed class SelectorRun(
 
     private JsonElement element;
     private bool lacksMember;
+    private bool hasUsedDefault;
 
     /// <summary>Is told the work of each step, in bytes. It may throw to end the run.</summary>
     public Action<long>? Charge { get; init; }
 
-    /// <summary>Whether a default has stood in for a missing member in an indexed value. The filter does not count.</summary>
-    public bool HasUsedDefault { get; private set; }
+    /// <summary>Whether each part of the indexed values has come from the default of a missing member.</summary>
+    public bool HasOnlyDefaults { get; private set; } = true;
 
     /// <summary>Parses a stored record, which may have a version mark, and up to 64 levels.</summary>
     /// <exception cref="JsonException">It is no such JSON.</exception>
@@ -109,20 +110,25 @@ internal sealed class SelectorRun(
     private string? TextOf(IndexSelector selector)
     {
         Charge?.Invoke(TermBytes);
-        bool hadUsedDefault = HasUsedDefault;
-        bool isLeftOut = selector.Where is { } condition && !Holds(condition);
-        HasUsedDefault = hadUsedDefault;
-        if (isLeftOut)
+        if (selector.Where is { } condition && !Holds(condition))
         {
             return null;
         }
 
         if (selector.Parts is [var only])
         {
-            return Evaluate(only) is { } value ? SelectorValues.ToText(value) : null;
+            return EvaluatePart(only) is { } value ? SelectorValues.ToText(value) : null;
         }
 
-        return string.Join(KeyPart.Separator, selector.Parts.Select(part => SelectorValues.ToText(Evaluate(part))));
+        return string.Join(KeyPart.Separator, selector.Parts.Select(part => SelectorValues.ToText(EvaluatePart(part))));
+    }
+
+    private object? EvaluatePart(IndexTerm part)
+    {
+        hasUsedDefault = false;
+        object? value = Evaluate(part);
+        HasOnlyDefaults &= hasUsedDefault;
+        return value;
     }
 
     private object? Evaluate(IndexTerm term)
@@ -190,9 +196,10 @@ internal sealed class SelectorRun(
         foreach (JsonProperty member in owner.EnumerateObject())
         {
             // A name that is too long to match is not unescaped, because that work was not charged.
+            ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8PropertyName(member);
             if (
-                JsonMarshal.GetRawUtf8PropertyName(member).Length <= EscapeBytes * name.Length
-                && member.NameEquals(name)
+                raw.Length <= EscapeBytes * name.Length
+                && (member.NameEquals(name) || (term.IgnoresCase && Ascii.EqualsIgnoreCase(raw, name)))
             )
             {
                 found = member.Value;
@@ -200,7 +207,7 @@ internal sealed class SelectorRun(
         }
 
         lacksMember |= found is null && term.Kind == TermKind.RequiredMember;
-        HasUsedDefault |= found is null && term.Value is not null;
+        hasUsedDefault |= found is null && term.Value is not null;
         return found ?? term.Value;
     }
 }

@@ -90,6 +90,11 @@ internal static class SelectorValues
             return (Int128)whole;
         }
 
+        if (Int128.TryParse(text, NumberStyles.Integer, Invariant, out Int128 quoted))
+        {
+            return quoted;
+        }
+
         Int128 flags = 0;
         foreach (string name in text.Split(',').Select(FixedUnicode.Trim))
         {

@@ -26,7 +26,12 @@ internal sealed record StoredIndex(string Id, IndexDefinition? Definition, Revis
     public static StoredIndex[] ReadAll(MapKeys map, IReadOnlyList<KeyValue> pairs)
     {
         ILookup<(string Index, string State), KeyValue> byState = pairs.ToLookup(pair => map.ReadState(pair.Key.Span));
-        return [.. byState.Where(one => one.Key.State == "").Select(one => Read(one.Key.Index, one.First()))];
+        return
+        [
+            .. byState
+                .Where(one => one.Key.State == "" && IndexDefinition.IsId(one.Key.Index))
+                .Select(one => Read(one.Key.Index, one.First())),
+        ];
 
         StoredIndex Read(string id, KeyValue definition) =>
             new(id, IndexDefinition.Read(definition.Value.Span), definition.CreateRevision)

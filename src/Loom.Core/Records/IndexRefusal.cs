@@ -128,7 +128,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
                 ReadOnlyMemory<byte>[] values = run.ValuesOf(
                     index.Definition?.Selector ?? throw new FormatException("Its definition is malformed.")
                 );
-                if (map.Has(index.Id) || !run.HasUsedDefault)
+                if (map.Has(index.Id) || !run.HasOnlyDefaults)
                 {
                     claims.AddRange(
                         values.Where(value => !MapKeys.HasNull(value.Span)).Select(value => new Claim(id, value))

@@ -28,8 +28,10 @@ internal static class MemberDefaults
         {
             if (DeclaredOf(owner, member) is [var declared])
             {
-                json = JsonOf(Converted(declared, held.Type), held);
-                return true;
+                object? converted = Converted(declared, held.Type);
+                bool isTrue = !ReadsOther(owner, member, converted);
+                json = isTrue ? JsonOf(converted, held) : null;
+                return isTrue;
             }
 
             // A record without a required member cannot be read. With zero, making it optional keeps the definition.
@@ -72,6 +74,20 @@ internal static class MemberDefaults
 
         // A null is often replaced, as in "tags ?? []", so only a read shows that default.
         return parameter is { DefaultValue: { } value } ? [value] : [];
+    }
+
+    /// <summary>Returns whether a read shows that a declared default is not the real one.</summary>
+    private static bool ReadsOther(JsonTypeInfo owner, JsonPropertyInfo member, object? declared)
+    {
+        try
+        {
+            return !member.IsRequired && !Equals(member.Get!(ReadSmallest(owner)), declared);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // The type cannot be read from an empty object, so the declaration is all that is known.
+            return false;
+        }
     }
 
     private static object? Converted(object? value, Type type)

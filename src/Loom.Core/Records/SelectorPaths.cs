@@ -43,12 +43,16 @@ internal sealed class SelectorPaths
         IndexTerm term = new(hasDefault ? TermKind.Member : TermKind.RequiredMember, owner.Term)
         {
             Name = member.Name,
+            IgnoresCase = contract.Options.PropertyNameCaseInsensitive,
             Value = value,
         };
         if (
             source is PropertyInfo { GetMethod: { } getter } property
             && StoresFields(contract)
-            && !getter.IsDefined(typeof(CompilerGeneratedAttribute))
+            && (
+                !getter.IsDefined(typeof(CompilerGeneratedAttribute))
+                || (getter.IsVirtual && contract.PolymorphismOptions is not null)
+            )
         )
         {
             Checks[term] = (json, _) => RequireSameAsField(json.Deserialize(contract)!, property, member);
@@ -147,7 +151,10 @@ internal sealed class SelectorPaths
     private static void RequireSameAsField(object owner, PropertyInfo property, JsonPropertyInfo member)
     {
         object? shown = property.GetValue(owner);
-        object? stored = member.Get!(owner);
+
+        // A derived type has its own contract, which may store a field that its override hides.
+        JsonTypeInfo actual = member.Options.GetTypeInfo(owner.GetType());
+        object? stored = actual.Properties.FirstOrDefault(one => one.Name == member.Name)?.Get?.Invoke(owner);
         bool isSame = shown is IEnumerable list and not string
             ? list.Cast<object>().SequenceEqual((stored as IEnumerable)?.Cast<object>() ?? [])
             : Equals(shown, stored);

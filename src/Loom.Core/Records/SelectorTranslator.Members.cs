@@ -50,13 +50,16 @@ internal sealed partial class SelectorTranslator
                 when tuple.Method.DeclaringType == typeof(ValueTuple) => new TupleOperand([
                 .. tuple.Arguments.Select(OperandOf),
             ]),
-            MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var place] } => ItemOf(
-                owner,
-                place
-            ) ?? throw Unknown(expression),
+            MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var place] } indexer
+                when TypeFacts.IsOfRuntime(indexer.Method.DeclaringType!) => ItemOf(owner, place)
+                ?? throw Unknown(expression),
             BinaryExpression { NodeType: ExpressionType.ArrayIndex } item => ItemOf(item.Left, item.Right)
                 ?? throw Unknown(expression),
             UnaryExpression cast when KeepsValue(cast) => OperandOf(cast.Operand),
+            UnaryExpression cast when cast.Operand.Type.IsAssignableFrom(cast.Type) && !cast.Type.IsValueType =>
+                throw new NotSupportedException(
+                    $"Not every record is a {cast.Type.Name}, so declare the indexed property in {cast.Operand.Type.Name}."
+                ),
             MethodCallExpression call => new ValueOperand(ResultOf(call)),
             _ => new ValueOperand(ResultOfOperator(expression)),
         };
@@ -92,6 +95,7 @@ internal sealed partial class SelectorTranslator
                 ? new ValueOperand(new(TermKind.Length, list.Term))
                 : throw Unknown(member),
             var text when type == typeof(string) => new ValueOperand(new(TermKind.Length, ValueOf(text))),
+            var time when type == typeof(DateTimeOffset) && name == "UtcDateTime" => new ValueOperand(ValueOf(time)),
             _ when type == typeof(DateTime) || type == typeof(DateTimeOffset) => throw new NotSupportedException(
                 $"{member} can depend on a time zone. To find a day or a month, index the time itself, and query it with InRange."
             ),
@@ -103,13 +107,11 @@ internal sealed partial class SelectorTranslator
     private JsonOperand? ItemOf(Expression owner, Expression place) =>
         (OperandOf(owner), (place as ConstantExpression)?.Value) switch
         {
-            (JsonOperand { Inner.Kind: JsonTypeInfoKind.Enumerable } list, int position and >= 0)
-                when TypeFacts.IsOfRuntime(list.Type) => Inside(
+            (JsonOperand { Inner.Kind: JsonTypeInfoKind.Enumerable } list, int position and >= 0) => Inside(
                 list,
                 new(TermKind.Item, list.Term) { Position = position }
             ),
-            (JsonOperand { Inner.Kind: JsonTypeInfoKind.Dictionary } table, string name)
-                when TypeFacts.IsOfRuntime(table.Type) => Inside(
+            (JsonOperand { Inner.Kind: JsonTypeInfoKind.Dictionary } table, string name) => Inside(
                 table,
                 new(TermKind.Member, table.Term) { Name = name }
             ),

@@ -7,14 +7,14 @@ namespace Loom.Store.Rules;
 /// <summary>
 /// One secondary index of a map, as apply sees it. <see cref="MapKeys"/> explains its keys.
 /// </summary>
-internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, string? definition)
+internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, IEnumerable<string> states)
 {
     public string Id => id;
 
     public bool IsBuilt => isBuilt;
 
     /// <summary>The selector, or null if the keys only look like those of an index. Only a put needs it.</summary>
-    public IndexSelector? Selector => field ??= Parse(Encoding.UTF8.GetBytes(definition ?? ""));
+    public IndexSelector? Selector => field ??= ParseCopy();
 
     public bool IsUnique { get; } = IndexDefinition.IsUniqueId(id);
 
@@ -35,18 +35,17 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, string? 
         return
         [
             .. from one in states.Distinct()
-            where one.State == ""
-            select new IndexState(
-                keys,
-                one.Index,
-                ofIndex[one.Index].Contains(MapKeys.Built),
-                ofIndex[one.Index]
-                    .FirstOrDefault(state => state.StartsWith(MapKeys.Copy, StringComparison.Ordinal))
-                    ?[MapKeys.Copy.Length..]
-            ),
+            where one.State == "" && IndexDefinition.IsId(one.Index)
+            select new IndexState(keys, one.Index, ofIndex[one.Index].Contains(MapKeys.Built), ofIndex[one.Index]),
         ];
     }
 
-    private IndexSelector? Parse(byte[] json) =>
-        IndexDefinition.Matches(id, json) ? IndexDefinition.Read(json)?.Selector : null;
+    private IndexSelector? ParseCopy()
+    {
+        byte[]? copy = states
+            .Where(state => state.StartsWith(MapKeys.Copy, StringComparison.Ordinal))
+            .Select(state => Encoding.UTF8.GetBytes(state[MapKeys.Copy.Length..]))
+            .FirstOrDefault(json => IndexDefinition.Matches(id, json));
+        return copy is null ? null : IndexDefinition.Read(copy)?.Selector;
+    }
 }

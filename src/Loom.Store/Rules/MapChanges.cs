@@ -116,6 +116,11 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
     private void NoteState(ReadOnlyMemory<byte> key)
     {
         (string index, string fact) = keys.ReadState(key.Span);
+        if (!IndexDefinition.IsId(index))
+        {
+            return;
+        }
+
         bool exists = state.TryGetHead(key, out KeyHead head);
         if (exists && fact == "" && head.Version == 1)
         {

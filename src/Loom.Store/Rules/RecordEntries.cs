@@ -127,7 +127,7 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
     /// that it does not know, which all its records share.
     /// </summary>
     private static bool MustBeFree(IndexState index, RecordValues values, bool isRequired) =>
-        index.IsUnique && (isRequired || (index.IsBuilt && !values.HasDefault));
+        index.IsUnique && (isRequired || (index.IsBuilt && !values.HasOnlyDefaults));
 
     private static long BytesOfEntries(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> values)
     {

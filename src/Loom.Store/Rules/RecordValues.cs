@@ -7,8 +7,8 @@ namespace Loom.Store.Rules;
 
 /// <summary>The values that a record which is being put has in one index (rule X6).</summary>
 /// <param name="Packed">The values, as <see cref="PackedParts"/>.</param>
-/// <param name="HasDefault">Whether the record lacks a member, whose default is in the values.</param>
-internal readonly record struct RecordValues(ReadOnlyMemory<byte> Packed, bool HasDefault)
+/// <param name="HasOnlyDefaults">Whether the record lacks the indexed members, so that the values are their defaults.</param>
+internal readonly record struct RecordValues(ReadOnlyMemory<byte> Packed, bool HasOnlyDefaults)
 {
     /// <summary>Evaluates the selectors of a map on a record. Returns the code of a refusal, or 0.</summary>
     /// <param name="indexes">The map's indexes.</param>
@@ -46,7 +46,7 @@ internal readonly record struct RecordValues(ReadOnlyMemory<byte> Packed, bool H
                     return LoomErrorCode.RequestTooLarge;
                 }
 
-                results[i] = new(PackedParts.Write([], values), run.HasUsedDefault);
+                results[i] = new(PackedParts.Write([], values), run.HasOnlyDefaults);
             }
 
             return 0;

@@ -60,6 +60,7 @@ internal sealed class IndexedTypeChangeTests
 
     [TestCase("Failed", "00000000000000000001")]
     [TestCase("failed", "00000000000000000001")]
+    [TestCase("1", "00000000000000000001")]
     [TestCase("Sending", "?Sending")]
     public void A_name_that_the_enum_lacks_equals_no_member(string stored, string indexed)
     {
@@ -160,6 +161,40 @@ internal sealed class IndexedTypeChangeTests
         Assert.That(await map.CountAsync(), Is.EqualTo(1));
     }
 
+    [Test]
+    public async Task Neither_a_default_in_one_part_nor_the_case_of_a_name_lets_a_duplicate_in()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Grown> map = new(store, "m", LoomSerializer.Json<Grown>(JsonSerializerOptions.Web));
+        map.AddIndex("both", x => x.Size, x => x.Name, unique: true);
+        await map.PutAsync(1, new("eggs", 1));
+
+        Assert.That(
+            () => store.Map<int, Item>("m").PutAsync(2, new("eggs", 2)),
+            Throws.TypeOf<UniqueViolationException>()
+        );
+    }
+
+    [Test]
+    public async Task An_override_or_a_wrong_declaration_hides_no_record_in_silence()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Animal> map = new(store, "m");
+        LoomIndex<string, int, Animal> byKind = map.AddIndex("kind", animal => animal.Kind);
+        Assert.That(
+            () => map.AddIndex("x", animal => ((Dog)animal).Kind),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("property in Animal")
+        );
+        await map.PutAsync(1, new Animal());
+
+        Assert.That(
+            () => map.PutAsync(2, new Dog()),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("getter of Kind")
+        );
+        await store.CorrectAsync("m", 3, "{}");
+        Assert.That(() => byKind.EqualTo("any").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+    }
+
     private static LoomMap<int, Item> Pieces(ILoomStore store)
     {
         LoomMap<int, Item> map = new(store, "m");
@@ -220,5 +255,17 @@ internal sealed class IndexedTypeChangeTests
 
         public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
             writer.WriteStringValue(string.Concat(value.Reverse()));
+    }
+
+    [JsonDerivedType(typeof(Dog), "dog")]
+    internal class Animal
+    {
+        [DefaultValue("wrong")]
+        public virtual string Kind { get; } = "any";
+    }
+
+    internal sealed class Dog : Animal
+    {
+        public override string Kind => "dog";
     }
 }

@@ -1,4 +1,3 @@
-using Loom.Store.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -187,6 +186,7 @@ internal sealed class MapDefinitionTests
             [.. "x/.indexes//"u8],
             [.. "x/.indexes/"u8, 0xFF],
             [.. "x/.indexes/"u8, 0xFE],
+            [.. "x/.indexes/a:n00000000"u8],
             [.. "/r/"u8],
         ];
         await store.PutAsync((byte[])[.. "x/i/.entries/1"u8, 0, 0xFF, 9], new byte[1]);

@@ -56,6 +56,7 @@ internal sealed partial class SelectorTests
 
         One(x => x.Text.Trim().ToLowerInvariant());
         One(x => x.Text.ToUpperInvariant());
+        One(x => x.At.UtcDateTime);
         One(x => ValueTuple.Create(x.Text.Length, (long)x.Count, x.Price, x.Level, x.Rights, x.At, x.Id));
         One(x =>
             ValueTuple.Create(x.Ulid, x.Id.Value, (int)x.Level, x.Price.HasValue, x.Lines.Count, x.Notes["a"].Name)

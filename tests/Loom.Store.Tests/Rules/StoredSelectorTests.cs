@@ -138,4 +138,17 @@ internal sealed class StoredSelectorTests
 
         await ann.PutAsync(OfTags("m", "x"));
     }
+
+    [Test]
+    public async Task A_key_whose_name_is_no_id_has_no_effect_on_other_keys()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await store.PutAsync("m/.indexes/x", 1);
+        await store.PutAsync("m/i/1", 1);
+        await store.PutAsync("m/r/1", "no JSON");
+
+        await store.DeleteAsync("m/.indexes/x");
+
+        Assert.That(store.Range(KeyRange.Prefix("m/")).TotalCount, Is.EqualTo(2));
+    }
 }
