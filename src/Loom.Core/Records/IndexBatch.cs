@@ -63,11 +63,9 @@ internal sealed class IndexBatch
     /// A record that this process cannot read does not differ.
     /// </summary>
     public bool Differs(KeyValue record) =>
-        (
-            index.TryValuesOf(record, out LoomException? fault) is { } values
-                ? !AreSame(values, stored.GetValueOrDefault(IdOf(record)))
-                : fault?.Code == LoomErrorCode.IndexNotBuilt
-        );
+        index.TryValuesOf(record, out LoomException? fault) is { } values
+            ? !AreSame(values, stored.GetValueOrDefault(IdOf(record)))
+            : fault?.Code == LoomErrorCode.IndexNotBuilt;
 
     private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));
 

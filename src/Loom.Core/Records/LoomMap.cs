@@ -12,7 +12,7 @@ namespace Loom;
 /// <remarks>
 /// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each changes the record
 /// and its index entries in one revision. Every process must give a map the same serializer. A write fails with
-/// OutdatedMap if this object lacks an index that it must have. So does a read or write of a record of a higher
+/// OutdatedMap if a stored index cannot read the value. So does a read or write of a record of a higher
 /// version.
 /// </remarks>
 /// <typeparam name="TKey">

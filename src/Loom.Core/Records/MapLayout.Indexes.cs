@@ -101,10 +101,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         IndexValues read;
         try
         {
-            using JsonDocument json = JsonSerializer.SerializeToDocument(
-                value,
-                ((JsonValues<TValue>)format.Serializer).Contract
-            );
+            using JsonDocument json = TrySerialize(value) ?? SelectorRun.Parse(record.Value);
             read = Evaluate(index, id, json.RootElement);
         }
         catch (Exception reason) when (reason is not OutOfMemoryException)
@@ -116,6 +113,22 @@ internal sealed partial class MapLayout<TKey, TValue>
         return HasValues(index, id, record.Value, read)
             ? read
             : throw IndexErrors.ReadsOtherValue(Indexes, index, RecordPrefix + id);
+    }
+
+    /// <summary>
+    /// Returns the JSON of a value that was read, or null if it cannot be written, as when a computed property throws.
+    /// That says nothing about an index, and must not take one out of service.
+    /// </summary>
+    private JsonDocument? TrySerialize(TValue value)
+    {
+        try
+        {
+            return JsonSerializer.SerializeToDocument(value, ((JsonValues<TValue>)format.Serializer).Contract);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Refuses a put whose indexed values change when <c>KeepWritingVersion</c> converts the record.</summary>

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;
@@ -53,7 +54,12 @@ internal sealed class IndexedTypeChangeTests
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
             builder.Services.AddLoom().AddMap<Mails<TState>>().Services.UseSuiteStore(test.StartProcess());
             IHost host = builder.Build();
+            int others = test.Store.RawKeys("mails/.processes/").Length;
             await host.StartAsync();
+            await Wait.UntilAsync(
+                () => test.Store.RawKeys("mails/.processes/").Length > others,
+                "it has announced itself"
+            );
             return host;
         }
     }
@@ -195,6 +201,16 @@ internal sealed class IndexedTypeChangeTests
         Assert.That(() => byKind.EqualTo("any").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
     }
 
+    [Test]
+    public async Task A_computed_property_that_throws_for_an_old_record_stops_no_index()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Item>("m").PutAsync(1, new("eggs", 0));
+        LoomIndex<string, int, Shared> byName = store.Map<int, Shared>("m").AddIndex("name", item => item.Name);
+
+        Assert.That((await byName.RebuildAsync(), await byName.RebuildAsync()), Is.EqualTo((1, 0)));
+    }
+
     private static LoomMap<int, Item> Pieces(ILoomStore store)
     {
         LoomMap<int, Item> map = new(store, "m");
@@ -267,5 +283,10 @@ internal sealed class IndexedTypeChangeTests
     internal sealed class Dog : Animal
     {
         public override string Kind => "dog";
+    }
+
+    internal sealed record Shared(string Name, int Count)
+    {
+        public int Share => 100 / Count;
     }
 }
