@@ -472,7 +472,7 @@ internal sealed partial class KeyIndex
         }
 
         Counter counter = default;
-        walks?.Charge(node.Count * WorkMeter.VisitBytes);
+        walks?.Charge(node.Count * walks.BytesPerVisit);
         Visit(node, start, end, revision, ref counter, null);
         return counter.Keys;
     }
@@ -480,7 +480,7 @@ internal sealed partial class KeyIndex
     /// <summary>Notes that a walk has passed a key that is not live at its revision.</summary>
     private static void Skip(KeyLeaf leaf, int position, long revision, WorkMeter? skips)
     {
-        skips?.Charge(WorkMeter.VisitBytes);
+        skips?.Charge(skips.BytesPerVisit);
         if (revision == long.MaxValue)
         {
             leaf.KnownDeleted |= 1UL << position;

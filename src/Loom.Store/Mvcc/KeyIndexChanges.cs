@@ -125,7 +125,7 @@ internal sealed partial class KeyIndex
         }
 
         (int first, int last) = Overlap(node, start, end);
-        search.Walks?.Charge((last - first + 1) * WorkMeter.VisitBytes);
+        search.Walks?.Charge((last - first + 1) * search.Walks.BytesPerVisit);
         for (int i = first; i <= last; i++)
         {
             bool isFound = node is KeyBranch branch

@@ -36,6 +36,9 @@ internal class WorkMeter
 
     public long Budget { get; private set; }
 
+    /// <summary>What this meter charges for passing one key. Apply always uses <see cref="VisitBytes"/>.</summary>
+    public int BytesPerVisit { get; init; } = VisitBytes;
+
     public long Used { get; private set; }
 
     /// <summary>Starts to count anew, with <paramref name="used"/> bytes of the budget already spent.</summary>
@@ -103,7 +106,7 @@ internal struct MeteredVisitor<TVisitor>(TVisitor visitor, WorkMeter meter) : IK
     public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
     {
         Keys++;
-        meter.Charge(WorkMeter.VisitBytes + (key.Length / ComparedPerByte));
+        meter.Charge(meter.BytesPerVisit + (key.Length / ComparedPerByte));
         return Visitor.Visit(key, head);
     }
 }

@@ -18,13 +18,22 @@ internal sealed class ReadMeter(long budget, long responseBytes, CancellationTok
     private const long LongBytes = 16 << 20;
 
     /// <summary>
+    /// The charge for passing one key. A read's budget grows with the store, so at apply's charge one request could walk
+    /// all keys dozens of times. The budget for each key still covers three visits and two reads of its record.
+    /// </summary>
+    private const int ReadVisitBytes = 4 * VisitBytes;
+
+    /// <summary>
     /// Creates the meter for a read of a state. It allows any single query, even one that sorts the whole store at an
     /// old revision and so reads each record twice.
     /// </summary>
     public static ReadMeter For(StateGeneration state, long responseBytes, CancellationToken cancellationToken)
     {
         long onePass = state.StateBytes + (Math.Max(state.Versions, state.Index.KeyCount) * RecordBytes);
-        return new((4 * WorkBudget.DefaultBytes) + (3 * onePass), responseBytes, cancellationToken);
+        return new((4 * WorkBudget.DefaultBytes) + (3 * onePass), responseBytes, cancellationToken)
+        {
+            BytesPerVisit = ReadVisitBytes,
+        };
     }
 
     protected override void OnProgress()

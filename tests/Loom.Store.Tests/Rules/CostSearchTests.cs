@@ -24,9 +24,6 @@ internal sealed class CostSearchTests
     /// <summary>No measure of speed: a request that escapes the meter takes minutes.</summary>
     private static readonly TimeSpan MaxCpu = TimeSpan.FromSeconds(5);
 
-    /// <summary>A read may pass the whole store several times, which here is over ten times a write's budget.</summary>
-    private static readonly TimeSpan MaxReadCpu = 10 * MaxCpu;
-
     private static IEnumerable<int> Seeds => Enumerable.Range(1, TestRun.Rounds);
 
     [TestCaseSource(nameof(Seeds))]
@@ -46,7 +43,7 @@ internal sealed class CostSearchTests
         for (int i = 0; i < 30; i++)
         {
             Transaction read = requests.Read() with { MaxBytes = 16 << 20 };
-            Assert.That(Measure(() => reads.Transact(read, out _)).Cpu, Is.LessThan(MaxReadCpu), $"read {i}");
+            Assert.That(Measure(() => reads.Transact(read, out _)).Cpu, Is.LessThan(MaxCpu), $"read {i}");
         }
 
         for (int i = 0; i < 150; i++)
