@@ -16,6 +16,7 @@ namespace Loom.Store.Tests.Rules;
 /// thread has allocated, and the CPU time that it has used.
 /// </summary>
 [Category(Tier.Slow)]
+[NonParallelizable]
 internal sealed class CostSearchTests
 {
     /// <summary>Garbage counts too, and so do the key index and the records, which are in memory here.</summary>
