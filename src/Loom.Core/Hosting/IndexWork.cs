@@ -28,10 +28,6 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
 
     public async Task DoAsync(StoredIndex stored, CancellationToken ct)
     {
-        // The comparison names a record whose value is unknown, in the log and for the doctor.
-        RangeQuery unknown = new(map.Keys.Unknown(index.Id)) { CountOnly = true };
-        isCompared &=
-            (await store.RangeAsync(unknown, ReadConsistency.Local, ct).ConfigureAwait(false)).TotalCount == 0;
         if ((!isCompared || !stored.IsBuilt) && IsDue(failedAt))
         {
             await BuildAsync(stored, ct).ConfigureAwait(false);

@@ -62,10 +62,20 @@ internal sealed class IndexBatch
     /// Returns whether this process reads other values for a record than its stored entries have.
     /// A record that this process cannot read does not differ.
     /// </summary>
-    public bool Differs(KeyValue record) =>
-        index.TryValuesOf(record, out LoomException? fault) is { } values
-            ? !AreSame(values, stored.GetValueOrDefault(IdOf(record)))
+    public bool Differs(KeyValue record)
+    {
+        IndexValues? had = stored.GetValueOrDefault(IdOf(record));
+
+        // Queries already fail for such a record. A new build would also stop a unique index from protecting the others.
+        if (had?.Values is [var only] && only.Span.SequenceEqual(MapKeys.UnknownValue.Span))
+        {
+            return false;
+        }
+
+        return index.TryValuesOf(record, out LoomException? fault) is { } values
+            ? !AreSame(values, had)
             : fault?.Code == LoomErrorCode.IndexNotBuilt;
+    }
 
     private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));
 

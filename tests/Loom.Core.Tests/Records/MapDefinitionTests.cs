@@ -89,6 +89,11 @@ internal sealed class MapDefinitionTests
         LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token, unique: true);
         await byToken.RebuildAsync();
         await Plain(store).PutAsync(1, Ann);
+        Assert.That(
+            await byToken.RebuildAsync(),
+            Is.Zero,
+            "the index stays built, so the update below can take a value"
+        );
 
         Assert.That(
             () => byToken.EqualTo(Guid.Empty).KeysAsync(),
