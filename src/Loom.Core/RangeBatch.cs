@@ -50,33 +50,6 @@ internal static class RangeBatch
         }
     }
 
-    /// <summary>
-    /// Runs only so many of the first queries that their results fit into <paramref name="maxBytes"/>, but at least the
-    /// first one.
-    /// </summary>
-    public static async ValueTask<RangeResult[]> ReadFirstAsync(
-        ILoomStore store,
-        RangeQuery[] queries,
-        long maxBytes,
-        CancellationToken ct
-    )
-    {
-        for (int count = queries.Length; count > 1; count /= 4)
-        {
-            try
-            {
-                return await InOneRequestAsync(store, queries[..count], maxBytes, ReadConsistency.Local, ct)
-                    .ConfigureAwait(false);
-            }
-            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.ResponseTooLarge)
-            {
-                // The values are large, so fewer fit.
-            }
-        }
-
-        return [await store.RangeAsync(queries[0], ReadConsistency.Local, ct).ConfigureAwait(false)];
-    }
-
     private static async ValueTask<RangeResult[]> InOneRequestAsync(
         ILoomStore store,
         RangeQuery[] queries,

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom;
@@ -435,7 +436,13 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// Adds the conditions that make the commit fail if the range <paramref name="seen"/> changes, and caches the
     /// values that were read if <paramref name="remembers"/> is set.
     /// </summary>
-    private void Protect(KeyRange seen, IReadOnlyList<KeyValue> pairs, long count, bool remembers)
+    private void Protect(
+        KeyRange seen,
+        IReadOnlyList<KeyValue> pairs,
+        long count,
+        bool remembers,
+        RangeSource of = RangeSource.Keys
+    )
     {
         lock (Gate)
         {
@@ -443,7 +450,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             ThrowIfEnded();
             if (Set.Count <= ReadSet.MaxConditions)
             {
-                Set.Add(seen, pairs, count, Revision);
+                Set.Add(seen, pairs, count, Revision, of);
                 Set.Remember(remembers ? pairs : []);
             }
 
@@ -561,7 +568,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         {
             for (int i = 0; i < queries.Length; i++)
             {
-                merges[i] = new RangeMerge(queries[i], OwnWrites.Within(queries[i].Range, at));
+                // The caller corrects the entries of an index by itself (IndexOverlay).
+                Operation[] own = queries[i].Source == RangeSource.Keys ? OwnWrites.Within(queries[i].Range, at) : [];
+                merges[i] = new RangeMerge(queries[i], own);
                 fetches[i] = merges[i].ToFetch();
             }
 
@@ -589,7 +598,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
                     merges[i].Seen(results[i]),
                     results[i].KeyValues,
                     merges[i].CountSeen(results[i]),
-                    remembers: source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly
+                    remembers: source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly,
+                    queries[i].Source
                 );
             }
 

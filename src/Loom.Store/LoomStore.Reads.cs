@@ -80,7 +80,7 @@ public sealed partial class LoomStore
 
         return Read(
             query,
-            static (access, auth, query) => access.RequireRead(auth, query.Range),
+            static (access, auth, query) => access.RequireRead(auth, query.Source.KeysBehind(query.Range)),
             static (reads, query, token) =>
             {
                 LoomErrorCode refusal = reads.Range(query, out RangeResult? result, token);

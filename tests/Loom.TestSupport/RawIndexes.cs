@@ -8,11 +8,11 @@ internal static class RawIndexes
     /// <summary>The text of one element, in a record that is an array of strings.</summary>
     public static IndexTerm Tag => new(TermKind.Read, new IndexTerm(TermKind.Element)) { Form = KeyForms.String };
 
-    /// <summary>Returns the put that defines an index with an entry for each element of such a record.</summary>
-    public static PutOperation OfTags(string map, string name, IndexTerm? value = null)
+    /// <summary>Returns the operation that defines an index with an entry for each element of such a record.</summary>
+    public static IndexOperation OfTags(string map, string name, IndexTerm? value = null)
     {
         IndexDefinition index = new(name, KeyForms.String, IsUnique: false, new([value ?? Tag], new(TermKind.Record)));
-        return new(new MapKeys(map).Definition(index.Id), index.Write());
+        return IndexOperation.Define(new(map), index);
     }
 
     /// <summary>Returns the put of a record with this many different tags.</summary>
@@ -23,4 +23,16 @@ internal static class RawIndexes
                 $"[{string.Join(',', Enumerable.Range(0, tags).Select(tag => $"\"{tag}\""))}]"
             )
         );
+
+    /// <summary>Changes the catalog of a store.</summary>
+    public static Task ApplyAsync(this ILoomStore store, params IndexOperation[] changes) =>
+        store.TransactAsync(new([], changes, []));
+
+    /// <summary>Returns the indexes that a replica has for a map.</summary>
+    public static StoredIndex[] IndexesOf(this ILoomLocalStore store, string map) =>
+        StoredIndex.ReadAll(store.Range(StoredIndex.Query(new MapKeys(map).Records)));
+
+    /// <summary>Returns the query for the positions of all entries of an index, whether that is built or not.</summary>
+    public static RangeQuery EntriesOf(string map, string index) =>
+        new(new MapKeys(map).Entries(index)) { Source = RangeSource.IndexAsIs, KeysOnly = true };
 }

@@ -28,11 +28,6 @@ internal sealed record ClusterReport
     /// <summary>The indexes that need attention, on the replica of the asked member.</summary>
     public IReadOnlyList<IndexReport> Indexes { get; set; } = [];
 
-    /// <summary>
-    /// True if the search for maps has stopped at its limit, so that <see cref="Indexes"/> may be incomplete.
-    /// </summary>
-    public bool HasUnseenMaps { get; set; }
-
     /// <summary>The key prefix that holds most of the data. It is null unless the data is near its quota.</summary>
     public Records.PrefixReport? LargestPrefix { get; set; }
 

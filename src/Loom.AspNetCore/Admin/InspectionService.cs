@@ -98,15 +98,14 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             wait,
             stop
         );
-        IndexSurvey indexes = await IndexSurvey.OfAsync(store, store.Time, stop);
+        List<IndexReport> indexes = await IndexSurvey.OfAsync(store, store.Time.GetUtcNow(), stop);
         LoomStatus status = store.Status;
         return new ClusterReport
         {
             ClusterId = $"{status.Raft.ClusterId:x}",
             AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
             IsOfObserver = status.Raft.IsObserver,
-            Indexes = indexes.Indexes,
-            HasUnseenMaps = !indexes.IsComplete,
+            Indexes = indexes,
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
             Subscriptions = store.Subscriptions(),

@@ -441,14 +441,14 @@ internal static class Checks
     public static readonly Check IndexNotBuilt = Add(
         "index-not-built",
         "An index is not built",
-        "Queries of this index fail or wait, because some records may lack their entries. It is a note for the first ten minutes in which the doctor sees it, if an application runs that has declared the map.",
-        "Read why the last build failed: loom map indexes MAP. Start the version of the application that has the index, and it builds the index. If no application needs the index any more, run: loom map drop-index MAP INDEX."
+        "Queries of this index fail or wait, because some records may lack their entries. It is a note while the store builds the index. It is a warning if that build has stopped, or if the indexed value of a record is not known.",
+        "Read the problem, and correct what it names: loom map indexes MAP. The index then recovers by itself. If no application needs the index any more, run: loom map drop-index MAP INDEX."
     );
 
     public static readonly Check IndexUnused = Add(
         "index-unused",
-        "No running application uses an index",
-        "Applications that have declared the map are running, and none of them has this index. It still takes memory, slows each write, and refuses duplicates if it is unique. Loom does not drop it, because a script or a stopped service may need it.",
+        "No application uses an index",
+        "For a week, no query has read this index, and no application that declares it has put a record. It still takes memory, slows each write, and refuses duplicates if it is unique. Loom does not drop it, because a script or a stopped service may need it.",
         "If nothing needs the index any more, call RemoveIndex in the map's constructor, or run: loom map drop-index MAP INDEX."
     );
 
@@ -457,13 +457,6 @@ internal static class Checks
         "Records share a value of a unique index",
         "They were written before the index was built, or they lack the indexed member and share its default. A query for that value returns all of them.",
         "List the records: loom map indexes MAP. Keep one record for each value, and change the others with loom map put, or delete them with loom map del."
-    );
-
-    public static readonly Check MapsNotExamined = Add(
-        "maps-not-examined",
-        "The doctor has not seen all maps",
-        "The doctor finds maps by walking the keys. It stops after 500 maps, or after about 250,000 keys, of which each map counts as 2,000 at most. Indexes beyond that point are not examined.",
-        "See the state of all indexes with: loom map list."
     );
 
     public static readonly Check JobsDead = Add(

@@ -9,28 +9,22 @@ namespace Loom.AspNetCore.Doctor;
 /// </summary>
 internal static class IndexRules
 {
-    public static IEnumerable<Finding> Of(ClusterReport facts)
-    {
-        IEnumerable<Finding> findings = facts.Indexes.SelectMany(Of);
-        return facts.HasUnseenMaps
-            ? findings.Append(Checks.MapsNotExamined.Note("The store has more keys or maps than the doctor looks at."))
-            : findings;
-    }
+    public static IEnumerable<Finding> Of(ClusterReport facts) => facts.Indexes.SelectMany(Of);
 
     private static IEnumerable<Finding> Of(IndexReport index)
     {
         string subject = $"The index {index.Name} of the map {index.Map}";
-        if (index is { IsBuilt: false, HasBuildFailed: true })
+        if (index.HasProblem)
         {
-            yield return Checks.IndexNotBuilt.Warning($"{subject} is not built, and its last build has failed.");
+            yield return Checks.IndexNotBuilt.Warning($"{subject} cannot serve queries until a problem is corrected.");
         }
         else if (!index.IsBuilt)
         {
-            yield return WaitsForApplication(Checks.IndexNotBuilt, index, $"{subject} is not built.");
+            yield return Checks.IndexNotBuilt.Note($"{subject} is being built.");
         }
         else if (index.IsUnused)
         {
-            yield return Checks.IndexUnused.Note($"{subject} is declared by no running process.");
+            yield return Checks.IndexUnused.Note($"{subject} has not been used for a week.");
         }
 
         if (index.HasDuplicates)
@@ -38,14 +32,4 @@ internal static class IndexRules
             yield return Checks.IndexDuplicates.Warning($"{subject} is unique, and some records share a value.");
         }
     }
-
-    /// <summary>
-    /// Returns the doctor's finding for an index that waits for the application to build it. It is a note for
-    /// the first ten minutes if a process runs that has declared the map, and otherwise a warning.
-    /// </summary>
-    private static Finding WaitsForApplication(Check check, IndexReport index, string seen) =>
-        !index.HasProcess ? check.Warning($"{seen} No running process has declared the map.")
-        : index.UnchangedSeconds >= IndexReport.UnchangedTooLong
-            ? check.Warning($"{seen} The doctor first saw that {Words.Time(1000 * index.UnchangedSeconds)} ago.")
-        : check.Note($"{seen} The application runs, so ask again in ten minutes.");
 }

@@ -6,32 +6,17 @@ namespace Loom.AspNetCore.Records;
 /// </summary>
 internal sealed record IndexReport
 {
-    /// <summary>
-    /// The seconds for which an index may make no progress before the doctor warns, even though the application that
-    /// should update it runs.
-    /// </summary>
-    public const int UnchangedTooLong = 600;
-
     public string Map { get; set; } = "";
 
     public string Name { get; set; } = "";
 
     public bool IsBuilt { get; set; }
 
-    public bool HasBuildFailed { get; set; }
+    /// <summary>True if the build has stopped, or if queries fail because of some records.</summary>
+    public bool HasProblem { get; set; }
 
     public bool HasDuplicates { get; set; }
 
-    /// <summary>True if running processes have declared the map, and none of them has this index.</summary>
+    /// <summary>True if no query has used the index for a week, and no writer has declared it.</summary>
     public bool IsUnused { get; set; }
-
-    /// <summary>
-    /// True if a running process of the application has declared the map. That process builds the index by itself.
-    /// </summary>
-    public bool HasProcess { get; set; }
-
-    /// <summary>
-    /// How many seconds ago this member first saw that the index is not built.
-    /// </summary>
-    public double UnchangedSeconds { get; set; }
 }

@@ -6,7 +6,7 @@ using Loom.Store.Records;
 namespace Loom.AspNetCore.Records;
 
 /// <summary>
-/// Finds the maps of a store. No list of them is stored, because a map without indexes writes nothing but its records.
+/// Finds the maps of a store. The catalog has only those with indexes, because any other writes nothing but its records.
 /// So the search walks the keys without their values, and jumps over the rest of each map that it meets.
 /// </summary>
 internal static class MapSearch
@@ -16,58 +16,44 @@ internal static class MapSearch
 
     private static readonly KeyRange JobRange = KeyRange.Prefix(JobKeys.Root);
 
-    /// <summary>Returns whether an application could have given this name to a map.</summary>
-    public static bool IsName(ReadOnlyMemory<byte> name) =>
-        Utf8.IsValid(name.Span)
-        && !KeyText.Of(name).Split('/').Contains("")
-        && MapKeys.PartOf(new MapKeys(name).Record([]), out int length) == MapPart.Record
-        && length == name.Length;
-
     /// <summary>Returns the map of which this key is a record, or null.</summary>
     public static MapKeys? OfRecord(ReadOnlyMemory<byte> key) =>
         MapKeys.PartOf(key.Span, out int length) == MapPart.Record && IsMap(key[..length]) ? new(key[..length]) : null;
 
     /// <summary>
-    /// Returns the names of the maps that have a record or an index, in order, and whether the search was complete.
+    /// Returns the names of the maps that have a record or an index, in order.
     /// </summary>
     /// <param name="store">The store, which is read locally.</param>
     /// <param name="range">The keys to search.</param>
-    /// <param name="maxReads">The number of reads after which the search ends as incomplete.</param>
     /// <param name="token">Stops the search.</param>
-    public static async Task<(List<string> Names, bool IsComplete)> FindAsync(
-        ILoomStore store,
-        KeyRange range,
-        int maxReads,
-        CancellationToken token
-    )
+    public static async Task<List<string>> FindAsync(ILoomStore store, KeyRange range, CancellationToken token)
     {
-        SortedSet<string> names = new(StringComparer.Ordinal);
-        for (int reads = 0; reads < maxReads; reads++)
+        RangeResult indexes = await store.RangeAsync(StoredIndex.Query(range), ReadConsistency.Local, token);
+        SortedSet<string> names = new(indexes.KeyValues.Select(pair => KeyText.Of(pair.Key)), StringComparer.Ordinal);
+        while (true)
         {
             RangeQuery query = new(range) { KeysOnly = true, Limit = PageKeys };
-            RangeResult page = (await Scan.StepAsync(new Reader(store), query, [], ReadConsistency.Local, token))[0];
+            RangeResult page = await Scan.StepAsync(new Reader(store), query, ReadConsistency.Local, token);
             names.UnionWith(page.KeyValues.Select(pair => NameOf(pair.Key)).OfType<string>());
             if (!page.HasMore)
             {
-                return ([.. names], true);
+                return [.. names];
             }
 
             range = range with { Start = Behind(page.KeyValues[^1].Key) };
         }
-
-        return ([.. names], false);
     }
 
     /// <summary>
     /// Returns whether this is the name of a map. The keys of jobs are excluded, because a job's id may contain
     /// <c>/r/</c> as the key of a record does.
     /// </summary>
-    private static bool IsMap(ReadOnlyMemory<byte> name) => IsName(name) && !IsOfJobs(name);
+    private static bool IsMap(ReadOnlyMemory<byte> name) => MapKeys.IsName(name) && !IsOfJobs(name);
 
     private static bool IsOfJobs(ReadOnlyMemory<byte> key) => key.Span.StartsWith(JobRange.Start.Span);
 
     private static string? NameOf(ReadOnlyMemory<byte> key) =>
-        MapKeys.PartOf(key.Span, out int length) is MapPart.Record or MapPart.IndexState && IsMap(key[..length])
+        MapKeys.PartOf(key.Span, out int length) is MapPart.Record && IsMap(key[..length])
             ? KeyText.Of(key[..length])
             : null;
 
@@ -81,7 +67,7 @@ internal static class MapSearch
             : MapKeys.PartOf(key.Span, out int length) switch
             {
                 MapPart.Record => new MapKeys(key[..length]).Records.End,
-                MapPart.Derived => new MapKeys(key[..length]).Derived.End,
+                MapPart.Fill => KeyRange.Prefix(key[..(length + "/~fill/".Length)]).End,
                 _ => (byte[])[.. key.Span, 0],
             };
 }

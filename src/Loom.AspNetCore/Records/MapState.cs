@@ -7,15 +7,8 @@ namespace Loom.AspNetCore.Records;
 /// <param name="Keys">The layout of the map's keys, which has its name.</param>
 /// <param name="Revision">The revision that was read.</param>
 /// <param name="Records">How many records the map has.</param>
-/// <param name="Processes">The keys of the running processes that have declared the map in their host.</param>
 /// <param name="Indexes">The map's indexes, in the order of their names.</param>
-internal sealed record MapState(
-    MapKeys Keys,
-    Revision Revision,
-    long Records,
-    IReadOnlyList<KeyValue> Processes,
-    IReadOnlyList<StoredIndex> Indexes
-)
+internal sealed record MapState(MapKeys Keys, Revision Revision, long Records, IReadOnlyList<StoredIndex> Indexes)
 {
     public static async Task<MapState> ReadAsync(
         ILoomStore store,
@@ -24,18 +17,8 @@ internal sealed record MapState(
         CancellationToken token
     )
     {
-        RangeQuery[] queries = [keys.IndexStates, new(keys.Records) { CountOnly = true }, keys.Processes];
+        RangeQuery[] queries = [StoredIndex.Query(keys.Records), new(keys.Records) { CountOnly = true }];
         RangeResult[] read = await RangeBatch.ReadAsync(store, queries, consistency, token);
-        return new(
-            keys,
-            read[0].Revision,
-            read[1].TotalCount,
-            read[2].KeyValues,
-            StoredIndex.ReadAll(keys, read[0].KeyValues)
-        );
+        return new(keys, read[0].Revision, read[1].TotalCount, StoredIndex.ReadAll(read[0]));
     }
-
-    /// <summary>Returns whether processes run that have declared the map, and none of them has this index.</summary>
-    public bool IsUnused(StoredIndex index) =>
-        Processes.Count > 0 && !Processes.Any(process => IndexDefinitions.ProcessHas(process, index.Id));
 }

@@ -57,7 +57,7 @@ internal static class OperationReader
             KeepValue = (flags & 2) != 0,
             KeepLease = (flags & 4) != 0,
             Adds = (flags & 8) != 0,
-            IndexedValues = isIndexed ? ReadBytes(ref reader) : default,
+            RequiredIndexes = isIndexed ? ReadBytes(ref reader) : default,
         };
     }
 
@@ -82,7 +82,8 @@ internal static class OperationReader
         Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
         for (int i = 0; i < compares.Length; i++)
         {
-            Expect(ref reader, 6, "compare");
+            bool hasSource = reader.CreatePeekReader().ReadArrayHeader() == 7;
+            Expect(ref reader, hasSource ? 7 : 6, "compare");
             int target = ReadChoice(ref reader, 0, (int)CompareTarget.Count, "condition");
             int result = ReadChoice(ref reader, 0, (int)CompareOperator.NotEqual, "operator");
             KeyRange range = ReadRange(ref reader);
@@ -92,7 +93,12 @@ internal static class OperationReader
                 (CompareOperator)result,
                 reader.ReadInt64(),
                 ReadBytes(ref reader)
-            );
+            )
+            {
+                Source = hasSource
+                    ? (RangeSource)ReadChoice(ref reader, 1, (int)RangeSource.Catalog, "source")
+                    : default,
+            };
         }
 
         Operation[] success = ReadOperations(ref reader, nesting, ref room);
@@ -161,6 +167,7 @@ internal static class OperationReader
             3 => new RangeOperation(ReadQuery(ref reader)),
             4 => new NestedOperation(ReadTransaction(ref reader, nesting, ref room)),
             5 => ReadConflict(ref reader),
+            6 => ReadIndexOperation(ref reader),
             _ => throw new CommandFormatException(
                 $"Operation tag {tag} is not known to this version.",
                 isUnknownVersion: true
@@ -171,12 +178,13 @@ internal static class OperationReader
     private static RangeQuery ReadQuery(ref MessagePackReader reader)
     {
         Expect(ref reader, 11, "range");
-        int flags = ReadFlags(ref reader, 7);
+        int flags = ReadFlags(ref reader, 31);
         return new RangeQuery(ReadRange(ref reader))
         {
             KeysOnly = (flags & 1) != 0,
             CountOnly = (flags & 2) != 0,
             SkipsCount = (flags & 4) != 0,
+            Source = (RangeSource)(flags >> 3),
             Limit = reader.ReadInt64(),
             Revision = new Revision(reader.ReadInt64()),
             SortOrder = (SortOrder)ReadChoice(ref reader, 0, (int)SortOrder.Descend, "sort order"),
@@ -192,5 +200,22 @@ internal static class OperationReader
     {
         reader.ReadNil();
         return new();
+    }
+
+    private static IndexOperation ReadIndexOperation(ref MessagePackReader reader)
+    {
+        Expect(ref reader, 7, "index operation");
+        IndexAction action = (IndexAction)ReadChoice(
+            ref reader,
+            0,
+            (int)IndexAction.NoteVerified,
+            "action on an index"
+        );
+        return new(action, Map: ReadBytes(ref reader), Index: ReadBytes(ref reader))
+        {
+            Text = ReadBytes(ref reader),
+            Records = ReadRange(ref reader),
+            Version = reader.ReadInt32(),
+        };
     }
 }

@@ -12,17 +12,19 @@ namespace Loom.Store.Commands;
 /// <code>
 /// put         = [ flags, key, value, lease ]
 ///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
-///               An optional fifth field has the indexed values.
+///               An optional fifth field has the required indexes.
 /// delete      = [ flags, start, end ]                               flags: 1 previous pairs
 /// transaction = [ [compare…], [operation…], [operation…] ]
 ///               An optional fourth field has its role in a backlog.
 ///               The outermost one may then have two more fields: whether it is a group, and nil or a turn.
 /// operation   = [ tag, body ]
-///               tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
+///               tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil), 6 index
+/// index       = [ action, map, index, text, start, end, version ]
 /// turn        = [ ticket, step, [ start, end, … ] ]
 /// compare     = [ target, result, start, end, number, value ]
+///               An optional seventh field has its RangeSource.
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]
-///               flags: 1 keys only, 2 count only, 4 skips the count
+///               flags: 1 keys only, 2 count only, 4 skips the count, and 8 times its RangeSource
 /// </code>
 /// </remarks>
 internal static class OperationWriter
@@ -33,9 +35,9 @@ internal static class OperationWriter
         const int FieldBytes = 64;
         int dataBytes = operation switch
         {
-            PutOperation put => put.Key.Length + put.Value.Length + put.IndexedValues.Length,
+            PutOperation put => put.Key.Length + put.Value.Length + put.RequiredIndexes.Length,
             RangeOperation { Query.Range: var range } => range.Start.Length + range.End.Length,
-            DeleteOperation or NestedOperation or ConflictOperation => 512,
+            DeleteOperation or NestedOperation or ConflictOperation or IndexOperation => 512,
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
         ArrayBufferWriter<byte> buffer = new(dataBytes + FieldBytes);
@@ -47,16 +49,16 @@ internal static class OperationWriter
 
     public static void Write(ref MessagePackWriter writer, PutOperation put)
     {
-        writer.WriteArrayHeader(put.IndexedValues.IsEmpty ? 4 : 5);
+        writer.WriteArrayHeader(put.RequiredIndexes.IsEmpty ? 4 : 5);
         writer.Write(
             (put.IncludePrevious ? 1 : 0) | (put.KeepValue ? 2 : 0) | (put.KeepLease ? 4 : 0) | (put.Adds ? 8 : 0)
         );
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);
         writer.Write(put.Lease.Number);
-        if (!put.IndexedValues.IsEmpty)
+        if (!put.RequiredIndexes.IsEmpty)
         {
-            writer.Write(put.IndexedValues.Span);
+            writer.Write(put.RequiredIndexes.Span);
         }
     }
 
@@ -81,12 +83,16 @@ internal static class OperationWriter
         writer.WriteArrayHeader(transaction.Compares.Count);
         foreach (Compare compare in transaction.Compares.Each())
         {
-            writer.WriteArrayHeader(6);
+            writer.WriteArrayHeader(compare.Source == RangeSource.Keys ? 6 : 7);
             writer.Write((int)compare.Target);
             writer.Write((int)compare.Operator);
             Write(ref writer, compare.Range);
             writer.Write(compare.Number);
             writer.Write(compare.Value.Span);
+            if (compare.Source != RangeSource.Keys)
+            {
+                writer.Write((int)compare.Source);
+            }
         }
 
         Write(ref writer, transaction.Success);
@@ -147,6 +153,10 @@ internal static class OperationWriter
                 writer.Write(3);
                 Write(ref writer, range.Query);
                 break;
+            case IndexOperation change:
+                writer.Write(6);
+                Write(ref writer, change);
+                break;
             case ConflictOperation:
                 writer.Write(5);
                 writer.WriteNil();
@@ -163,7 +173,9 @@ internal static class OperationWriter
     private static void Write(ref MessagePackWriter writer, RangeQuery query)
     {
         writer.WriteArrayHeader(11);
-        writer.Write((query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0) | (query.SkipsCount ? 4 : 0));
+        writer.Write(
+            (query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0) | (query.SkipsCount ? 4 : 0) | ((int)query.Source << 3)
+        );
         Write(ref writer, query.Range);
         writer.Write(query.Limit);
         writer.Write(query.Revision.Number);
@@ -173,5 +185,16 @@ internal static class OperationWriter
         writer.Write(query.MaxModRevision.Number);
         writer.Write(query.MinCreateRevision.Number);
         writer.Write(query.MaxCreateRevision.Number);
+    }
+
+    private static void Write(ref MessagePackWriter writer, IndexOperation change)
+    {
+        writer.WriteArrayHeader(7);
+        writer.Write((int)change.Action);
+        writer.Write(change.Map.Span);
+        writer.Write(change.Index.Span);
+        writer.Write(change.Text.Span);
+        Write(ref writer, change.Records);
+        writer.Write(change.Version);
     }
 }

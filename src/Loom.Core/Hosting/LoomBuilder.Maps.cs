@@ -17,8 +17,8 @@ public sealed partial class LoomBuilder
     /// default.
     /// </summary>
     /// <remarks>
-    /// Servers of two versions may run side by side, and each has right results from its own indexes. An index that no
-    /// running server declares is dropped after ten minutes. A unique one stays until you call <c>RemoveIndex</c>.
+    /// Servers of two versions may run side by side, and each has right results from its own indexes. An index stays
+    /// until you replace it under its name, or call <c>RemoveIndex</c>.
     /// </remarks>
     /// <typeparam name="TMap">
     /// Your class, which derives from <see cref="LoomMap{TKey, TValue}"/> and adds its indexes in its constructor. That

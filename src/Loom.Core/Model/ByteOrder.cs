@@ -29,6 +29,15 @@ internal static class KeyRangeOrder
     public static bool Overlaps(this KeyRange range, KeyRange other) =>
         range.Contains(other.Start.Span) || other.Contains(range.Start.Span);
 
+    /// <summary>Returns whether another range starts and ends inside this one.</summary>
+    public static bool Covers(this KeyRange range, KeyRange inner) =>
+        range.Contains(inner.Start.Span)
+        && (
+            inner.IsSingle
+            || range.IsOpenEnded()
+            || (!inner.IsOpenEnded() && inner.End.Span.SequenceCompareTo(range.End.Span) <= 0)
+        );
+
     /// <summary>Returns whether no key can be in the range. Such a range is valid.</summary>
     public static bool IsEmpty(this KeyRange range) =>
         !range.IsSingle && !range.IsOpenEnded() && range.End.Span.SequenceCompareTo(range.Start.Span) <= 0;

@@ -38,6 +38,9 @@ public sealed record Compare
     /// <summary>The bytes with which the condition compares a key's value.</summary>
     public ReadOnlyMemory<byte> Value { get; init; }
 
+    /// <summary>What the range selects. By default, that is keys.</summary>
+    internal RangeSource Source { get; init; }
+
     /// <summary>
     /// Returns whether both are the same condition. The range and the operand are compared by the content of their
     /// bytes.
@@ -45,7 +48,7 @@ public sealed record Compare
     public bool Equals(Compare? other) =>
         other is not null
         && Range == other.Range
-        && (Target, Operator, Number) == (other.Target, other.Operator, other.Number)
+        && (Target, Operator, Number, Source) == (other.Target, other.Operator, other.Number, other.Source)
         && Value.Span.SequenceEqual(other.Value.Span);
 
     /// <inheritdoc/>

@@ -265,7 +265,7 @@ internal static class ErrorTable
             LoomErrorCode.OutdatedMap,
             "outdated map",
             "The write does not fit the map. An index cannot read the value, because it is no JSON or an indexed member has another type. Or the writer lacks the version of a record, or a member that an update cannot keep.",
-            "Compare the value with what `loom map indexes` shows, and drop an index that is no longer needed. A map holds 64 at most. Or use a version of the application that has the record's version or member. Only the store writes the keys under a map's `i/`."
+            "Compare the value with what `loom map indexes` shows, and drop an index that is no longer needed. Or use a version of the application that has the record's version or member. Only the store writes the keys under a map's `~fill/`."
         ),
         new(
             LoomErrorCode.IndexNotBuilt,
@@ -296,6 +296,12 @@ internal static class ErrorTable
             "record exists",
             "An insert has found a record with its key. Nothing was applied.",
             "Insert under another key, or replace the record with a put."
+        ),
+        new(
+            LoomErrorCode.TooManyIndexes,
+            "too many indexes",
+            "A map holds 64 indexes, and a store 8 MiB of their definitions, which is about 15,000. An index outlives the records of its map.",
+            "Find those that no application needs with `loom map list`, and drop them with `loom map drop-index` or DropIndexAsync. In place of a map for each tenant, use one map whose key starts with the tenant."
         ),
         new(
             LoomErrorCode.ImportRefused,

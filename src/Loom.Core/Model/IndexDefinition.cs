@@ -6,8 +6,8 @@ using System.Text.Json.Serialization;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// The definition of an index, which is all that decides which entries the index has. The store keeps it as JSON under
-/// the index's key (<see cref="MapKeys"/>).
+/// The definition of an index, which is all that decides which entries the index has. The store keeps it as JSON in
+/// its catalog.
 /// </summary>
 /// <param name="Name">The name that the application has given it.</param>
 /// <param name="Type">The forms of the parts of its values, such as <c>string, integer</c>.</param>
@@ -24,30 +24,35 @@ internal sealed record IndexDefinition(
     private const int HashDigits = 8;
 
     /// <summary>
-    /// The id that names the index in keys, for example <c>email:u5f3a09c1</c>. It has the name, u for unique or n for
+    /// The id that names the index in requests, for example <c>email:u5f3a09c1</c>. It has the name, u for unique or n for
     /// not unique, and a hash of the whole definition. So a changed index is another index, and two versions of an
     /// application never write into each other's entries.
     /// </summary>
     [JsonIgnore]
-    public string Id => $"{Name}:{(IsUnique ? 'u' : 'n')}{HashOf(Write())}";
+    public string Id => IdOf(Write());
 
-    /// <summary>Returns whether these bytes are the definition that an id stands for.</summary>
-    public static bool Matches(string id, ReadOnlySpan<byte> json) =>
-        id.EndsWith(HashOf(json), StringComparison.Ordinal);
+    /// <summary>Returns whether an index may have this name.</summary>
+    public static bool IsName(string name) =>
+        name is { Length: > 0 and <= 100 } and not ['.', ..] && !name.Contains('/', StringComparison.Ordinal);
 
-    /// <summary>
-    /// Returns the name of the index with this id. It accepts any text, because apply reads ids from keys that any
-    /// caller may have put.
-    /// </summary>
-    public static string NameOf(string id) => id[..Math.Max(0, id.Length - HashDigits - 2)];
+    /// <summary>Returns the id, given the JSON from which this definition was parsed.</summary>
+    public string IdOf(ReadOnlySpan<byte> json) => $"{Name}:{(IsUnique ? 'u' : 'n')}{HashOf(json)}";
 
-    /// <summary>Returns whether a text has the form of an id. A key with any other name is no part of an index.</summary>
-    public static bool IsId(string id) =>
-        id.Length > HashDigits + 2
-        && id[^(HashDigits + 2)..] is [':', 'u' or 'n', .. var hash]
-        && hash.All(char.IsAsciiHexDigitLower);
+    /// <summary>Splits the position of an entry into its indexed value and its record's id (<see cref="MapKeys"/>).</summary>
+    public (ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte> Id) Split(ReadOnlyMemory<byte> position)
+    {
+        ReadOnlyMemory<byte> entry = position[MapKeys.EntryPrefixLength(position.Span)..];
 
-    public static bool IsUniqueId(string id) => id.Length > HashDigits && id[^(HashDigits + 1)] == 'u';
+        // No part of a value has a zero byte. An id may have any number of them.
+        int parts = entry.Span.StartsWith(MapKeys.UnknownValue.Span) ? 1 : Selector.Parts.Length;
+        int idAt = 0;
+        for (int part = 0; part < parts; part++)
+        {
+            idAt += entry.Span[idAt..].IndexOf((byte)0) + 1;
+        }
+
+        return (entry[..(idAt - 1)], entry[idAt..]);
+    }
 
     /// <summary>Parses a stored definition. It returns null if the bytes are no definition.</summary>
     public static IndexDefinition? Read(ReadOnlySpan<byte> json)
@@ -55,9 +60,15 @@ internal sealed record IndexDefinition(
         try
         {
             IndexDefinition? read = JsonSerializer.Deserialize(json, IndexDefinitionJson.Default.IndexDefinition);
-            return read?.Selector.IsComplete() == true ? read : null;
+            if (read is not { Selector.Parts.Length: > 0 } || !IsName(read.Name) || !read.Selector.IsComplete())
+            {
+                return null;
+            }
+
+            RequireListable(read);
+            return read;
         }
-        catch (Exception malformed) when (malformed is JsonException or InvalidOperationException)
+        catch (Exception malformed) when (malformed is JsonException or InvalidOperationException or ArgumentException)
         {
             return null;
         }
@@ -84,6 +95,13 @@ internal sealed record IndexDefinition(
         }
     }
 
+    /// <summary>
+    /// Throws unless a read of the catalog can describe the definition, which nests it one level deeper. Otherwise one
+    /// caller's definition would keep all others from listing the indexes.
+    /// </summary>
+    private static void RequireListable(IndexDefinition definition) =>
+        JsonSerializer.Deserialize(new StoredIndex("", definition).Write(), IndexDefinitionJson.Default.StoredIndex);
+
     private static string HashOf(ReadOnlySpan<byte> json) =>
         Convert.ToHexStringLower(SHA256.HashData(json))[..HashDigits];
 
@@ -99,4 +117,5 @@ internal sealed record IndexDefinition(
     MaxDepth = 256
 )]
 [JsonSerializable(typeof(IndexDefinition))]
+[JsonSerializable(typeof(StoredIndex))]
 internal sealed partial class IndexDefinitionJson : JsonSerializerContext;

@@ -244,6 +244,9 @@ public enum LoomErrorCode
     /// <summary>An insert has found a record with its key. Nothing was applied.</summary>
     RecordExists = 1098,
 
+    /// <summary>A map or the whole store has as many secondary indexes as it can hold. Nothing was applied.</summary>
+    TooManyIndexes = 1099,
+
     /// <summary>
     /// The command <c>loom import</c>, which copies data into a cluster, has sent a part that does not fit what the
     /// cluster holds. Nothing of that part was applied.

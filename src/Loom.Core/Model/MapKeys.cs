@@ -2,73 +2,47 @@ using System.Text;
 
 namespace Loom.Store.Model;
 
-/// <summary>The role that a key has in the map to which it belongs.</summary>
+/// <summary>The role that some bytes would have in a map, by their shape. Only the catalog gives a map any effect.</summary>
 internal enum MapPart
 {
-    /// <summary>
-    /// The key is not a record, an index entry or the state of an index, so the store gives it no meaning.
-    /// </summary>
     None,
 
-    /// <summary>The key holds a record.</summary>
+    /// <summary>The key of a record.</summary>
     Record,
 
-    /// <summary>The definition of an index, or a key beside it that says what state the index is in.</summary>
-    IndexState,
+    /// <summary>The position of an entry in an index.</summary>
+    Entry,
 
-    /// <summary>
-    /// A key that only the store writes: an index entry, or a record's list of entries.
-    /// </summary>
-    Derived,
+    /// <summary>A key that carries the indexed values of a record which is older than the index.</summary>
+    Fill,
 }
 
-/// <summary>
-/// Builds and parses the keys of one map. This is a stored format, and the store and every client must agree on it.
+/// <summary>Builds and parses the keys of one map, and the positions in its indexes.</summary>
+/// <remarks>
 /// <code>
-/// NAME/r/ID                        a record; ID is its key as text
-/// NAME/.version                    exists once a record may have a version above 1
-/// NAME/.indexes/INDEX              the definition of an index (IndexDefinition); deleting it drops the index
-/// NAME/.indexes/INDEX/built        every record has its entries
-/// NAME/.indexes/INDEX/is/JSON      a copy of the definition, which the store makes to have it in memory
-/// NAME/.indexes/INDEX/problem      why the last build failed, as text
-/// NAME/.indexes/INDEX/duplicates   the records that share a value of a unique index, as text
-/// NAME/.indexes/INDEX/dropping     the index is dropped, and has entries left; each delete of this key deletes more
-/// NAME/.processes/LEASE            a running process that has declared the map; the value lists its indexes
-/// NAME/i/INDEX/VALUE 00 ID         an entry; its value is ID
-/// NAME/i/.entries/ID 00 FF LIST    the entries that the record has (IndexList)
+/// NAME/r/ID                  a record; ID is its key as text
+/// NAME/.version              exists once a record may have a version above 1
+/// NAME/~fill/SLOT/ID         a fill key, which only the store writes; its value is empty
+/// NAME/i/INDEX/VALUE 00 ID   the position of an entry; INDEX is IndexDefinition.Id
 /// </code>
-/// INDEX is <see cref="IndexDefinition.Id"/>. All that apply needs is in the keys, so it never reads a value from disk.
-/// </summary>
+/// <para>A position is no key. It is how a request names a map, an index and a bound (<see cref="RangeSource.Index"/>),
+/// and says nothing about how the store keeps entries.</para>
+/// <para>Fill keys sort behind the records. So a delete of a whole map in steps never meets one that is still needed.</para>
+/// </remarks>
 /// <param name="name">The name of the map in UTF-8.</param>
 internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 {
-    public const string Built = "built";
-    public const string Dropping = "dropping";
-    public const string Problem = "problem";
-    public const string Duplicates = "duplicates";
-
-    /// <summary>The start of the state whose key holds a copy of the definition.</summary>
-    public const string Copy = "is/";
-
     /// <summary>
-    /// The indexed value of a record that lacks a member whose default is not known. It is no text, so no other value
-    /// equals it. Queries fail while an index has it, because the record may belong anywhere.
+    /// The indexed value of a record that lacks a member whose default is not known, or that a build cannot read. It is
+    /// no text, so no other value equals it. Queries fail while an index has it, because the record may belong anywhere.
     /// </summary>
     public static ReadOnlyMemory<byte> UnknownValue { get; } = new byte[] { 0xFF };
 
     private static ReadOnlySpan<byte> RecordsMark => "/r/"u8;
 
-    private static ReadOnlySpan<byte> DerivedMark => "/i/"u8;
+    private static ReadOnlySpan<byte> EntriesMark => "/i/"u8;
 
-    private static ReadOnlySpan<byte> StateMark => "/.indexes/"u8;
-
-    private static ReadOnlySpan<byte> ListsMark => "/i/.entries/"u8;
-
-    /// <summary>
-    /// The two bytes that end the record's id in the key that lists a record's index entries. The byte FF occurs in no
-    /// text, and the zero before it keeps those keys in the order of their records.
-    /// </summary>
-    private static ReadOnlySpan<byte> EndOfId => [0, 0xFF];
+    private static ReadOnlySpan<byte> FillMark => "/~fill/"u8;
 
     public MapKeys(string name)
         : this(Bytes.Strict.GetBytes(name)) { }
@@ -77,20 +51,14 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public KeyRange Records => KeyRange.Prefix(Join(RecordsMark));
 
-    /// <summary>
-    /// The range of the keys that only the store writes: index entries and entry lists.
-    /// </summary>
-    public KeyRange Derived => KeyRange.Prefix(Join(DerivedMark));
-
-    public KeyRange IndexStates => KeyRange.Prefix(Join(StateMark));
-
-    public KeyRange Processes => KeyRange.Prefix(Join("/.processes/"u8));
+    /// <summary>All keys of the map.</summary>
+    public KeyRange Whole => KeyRange.Prefix(Join("/"u8));
 
     public byte[] Version => Join("/.version"u8);
 
     /// <summary>
-    /// Returns the role that a key would have in a map, by its shape alone. No map's name has a part r or i, so the
-    /// first such part of the key decides.
+    /// Returns the role that a key would have in a map, by its shape alone. No map's name has a part r, i or ~fill,
+    /// so the first such part of the key decides.
     /// </summary>
     /// <param name="key">Any key.</param>
     /// <param name="nameLength">How many bytes at the start of the key are the name of that map.</param>
@@ -102,8 +70,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
             ReadOnlySpan<byte> rest = key[nameLength..];
             MapPart part =
                 rest.StartsWith(RecordsMark) ? MapPart.Record
-                : rest.StartsWith(DerivedMark) ? MapPart.Derived
-                : rest.StartsWith(StateMark) ? MapPart.IndexState
+                : rest.StartsWith(EntriesMark) ? MapPart.Entry
+                : rest.StartsWith(FillMark) ? MapPart.Fill
                 : MapPart.None;
             if (part != MapPart.None)
             {
@@ -114,36 +82,74 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return MapPart.None;
     }
 
-    /// <summary>
-    /// Returns whether a key may be one of the <see cref="IndexStates"/> of any map. It is never false for such a key.
-    /// </summary>
-    public static bool MayBeIndexState(ReadOnlySpan<byte> key) => key.IndexOf(StateMark) >= 0;
+    /// <summary>Returns whether an application could have given this name to a map.</summary>
+    public static bool IsName(ReadOnlyMemory<byte> name) =>
+        System.Text.Unicode.Utf8.IsValid(name.Span)
+        && !Encoding.UTF8.GetString(name.Span).Split('/').Any(part => part is "" or "r" or "i" or "~fill" or ['.', ..]);
+
+    /// <summary>Returns how many bytes at the start of a position name its map and its index, or 0 if it is none.</summary>
+    public static int EntryPrefixLength(ReadOnlySpan<byte> position)
+    {
+        if (PartOf(position, out int nameLength) != MapPart.Entry)
+        {
+            return 0;
+        }
+
+        int idAt = nameLength + EntriesMark.Length;
+        int idLength = position[idAt..].IndexOf((byte)'/');
+        return idLength < 0 ? 0 : idAt + idLength + 1;
+    }
+
+    /// <summary>Returns the map and the id of the index in which a range of positions lies, or null if there is none.</summary>
+    public static (ReadOnlyMemory<byte> Map, ReadOnlyMemory<byte> Id)? IndexOf(KeyRange positions)
+    {
+        ReadOnlyMemory<byte> prefix = positions.Start[..EntryPrefixLength(positions.Start.Span)];
+        if (prefix.IsEmpty || positions.IsSingle || !KeyRange.Prefix(prefix).Covers(positions))
+        {
+            return null;
+        }
+
+        _ = PartOf(prefix.Span, out int nameLength);
+        return (prefix[..nameLength], prefix[(nameLength + EntriesMark.Length)..^1]);
+    }
 
     /// <summary>
-    /// Returns whether a write to <paramref name="written"/> may make the store change a key in
-    /// <paramref name="read"/>, because it maintains the indexes of a map. The result may be true although nothing
-    /// changes.
+    /// Returns whether a write to <paramref name="written"/> may change index entries or fill keys in
+    /// <paramref name="read"/>, although the two do not overlap. The result may be true although nothing changes.
     /// </summary>
     public static bool MayDerive(KeyRange written, KeyRange read)
     {
-        if (written.IsSingle || read.IsSingle)
-        {
-            ReadOnlyMemory<byte> key = read.IsSingle ? read.Start : written.Start;
-            MapPart part = PartOf(key.Span, out int length);
-            MapPart unaffected = read.IsSingle ? MapPart.Record : MapPart.Derived;
-            return part != MapPart.None
-                && part != unaffected
-                && new MapKeys(key[..length]).MayDeriveHere(written, read);
-        }
-
-        // A range that has only some of a map's index keys begins or ends inside that map, as does one with only some
-        // of its records. If neither range is so, each has the whole map or none of it, and the two overlap anyway.
-        foreach (
-            ReadOnlyMemory<byte> end in (ReadOnlySpan<ReadOnlyMemory<byte>>)
-                [written.Start, written.End, read.Start, read.End]
+        if (
+            PartOf(read.Start.Span, out int nameLength) is MapPart.Entry or MapPart.Fill
+            && written.Overlaps(new MapKeys(read.Start[..nameLength]).Records)
         )
         {
-            if (MayDeriveNear(end, written, read))
+            return true;
+        }
+
+        // A read that starts before a map's fill keys, and behind a written record, also starts inside that map.
+        bool mayWriteRecord = !written.IsSingle || PartOf(written.Start.Span, out _) == MapPart.Record;
+        return mayWriteRecord
+            && !read.IsSingle
+            && MayDeleteFillKeys(written.IsSingle ? written.Start : written.End, read);
+    }
+
+    /// <summary>Returns whether a write that ends at a key inside a map may delete fill keys of that map in a range.</summary>
+    private static bool MayDeleteFillKeys(ReadOnlyMemory<byte> last, KeyRange read)
+    {
+        ReadOnlySpan<byte> common = last.Span[..last.Span.CommonPrefixLength(read.Start.Span)];
+        int inside = read.IsOpenEnded() ? 0 : common.CommonPrefixLength(read.End.Span);
+
+        // Each slash that both share may end the name of that map. If the read's end shares all of "/~fill/" too, the read
+        // starts among the fill keys, which the caller has handled.
+        for (int slash = Math.Max(0, inside - FillMark.Length); slash < common.Length; slash++)
+        {
+            if (
+                common[slash] == '/'
+                && last.Span[slash..].SequenceCompareTo(RecordsMark) >= 0
+                && read.Start.Span[slash..].SequenceCompareTo(FillMark) <= 0
+                && (slash >= inside || read.End.Span[slash..].SequenceCompareTo(FillMark) > 0)
+            )
             {
                 return true;
             }
@@ -174,73 +180,27 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     /// <summary>Returns the id in the key of a record.</summary>
     public ReadOnlyMemory<byte> IdOf(ReadOnlyMemory<byte> record) => record[(name.Length + RecordsMark.Length)..];
 
-    public byte[] Definition(string index) => Join(StateMark, Utf8(index));
-
-    /// <summary>Returns one of the keys that say what state an index is in.</summary>
-    /// <param name="index">The id of the index.</param>
-    /// <param name="state"><see cref="Built"/>, <see cref="Problem"/>,
-    /// <see cref="Dropping"/> or <see cref="Duplicates"/>.</param>
-    public byte[] State(string index, string state) => Join(StateMark, Utf8($"{index}/{state}"));
-
-    /// <summary>
-    /// Splits a key of <see cref="IndexStates"/> into the index's id and the state. The state is empty for the
-    /// definition itself.
-    /// </summary>
-    public (string Index, string State) ReadState(ReadOnlySpan<byte> key)
-    {
-        string rest = Encoding.UTF8.GetString(key[(name.Length + StateMark.Length)..]);
-        int slash = rest.IndexOf('/', StringComparison.Ordinal);
-        return slash < 0 ? (rest, "") : (rest[..slash], rest[slash..] is "/" ? "/" : rest[(slash + 1)..]);
-    }
-
     public KeyRange Entries(string index) => KeyRange.Prefix(EntryPrefix(index));
 
     /// <summary>Returns the range of the entries of all records that have this value in an index.</summary>
     public KeyRange Entries(string index, ReadOnlySpan<byte> value) => KeyRange.Prefix(Entry(index, value, []));
 
     public byte[] Entry(string index, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
-        EntryAfter(EntryPrefix(index), value, id);
+        Concat(EntryPrefix(index), value, [0], id);
 
-    /// <summary>Returns the prefix of the keys of all entries of an index.</summary>
-    public byte[] EntryPrefix(string index) => Join(DerivedMark, Utf8(index + "/"));
-
-    /// <summary>
-    /// Returns the key of the index entry for an indexed value and a record's id, for a caller that has cached the
-    /// <see cref="EntryPrefix"/> of that index.
-    /// </summary>
-    public static byte[] EntryAfter(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
-        Concat(prefix, value, [0], id);
-
-    /// <summary>
-    /// Returns the record's id at the end of an entry's key. No part of an id contains the byte 00, so the separators
-    /// tell where the id starts.
-    /// </summary>
-    /// <param name="entry">The key of the entry.</param>
-    /// <param name="idParts">How many parts the keys of the map have: one, or the length of their tuple.</param>
-    public static ReadOnlySpan<byte> IdInEntry(ReadOnlySpan<byte> entry, int idParts)
-    {
-        int separator = entry.Length;
-        for (int part = 0; part < idParts && separator >= 0; part++)
-        {
-            separator = entry[..separator].LastIndexOf((byte)0);
-        }
-
-        return entry[(separator + 1)..];
-    }
+    /// <summary>Returns the prefix of the positions of all entries of an index.</summary>
+    public byte[] EntryPrefix(string index) => Join(EntriesMark, Utf8(index + "/"));
 
     /// <summary>Returns the range of the entries with <see cref="UnknownValue"/>.</summary>
     public KeyRange Unknown(string index) => Entries(index, UnknownValue.Span);
 
-    /// <summary>Returns the prefix of the key that lists the index entries of a record.</summary>
-    public byte[] ListPrefix(ReadOnlySpan<byte> id) => Concat(name.Span, ListsMark, id, EndOfId);
+    /// <summary>Returns the range of the fill keys of the index that has this slot.</summary>
+    public KeyRange FillKeys(byte slot) =>
+        KeyRange.Prefix(Join(FillMark, Utf8(Convert.ToHexStringLower([slot]) + "/")));
 
-    /// <summary>Splits the key of a record's entry list into the record's id and the list.</summary>
-    public (ReadOnlyMemory<byte> Id, IndexList List) ReadList(ReadOnlyMemory<byte> key)
-    {
-        ReadOnlyMemory<byte> rest = key[(name.Length + ListsMark.Length)..];
-        int end = rest.Span.IndexOf(EndOfId);
-        return end < 0 ? (rest, default) : (rest[..end], IndexList.Read(rest[(end + EndOfId.Length)..]) ?? default);
-    }
+    /// <summary>Returns the id of the record for which a fill key stands.</summary>
+    public ReadOnlyMemory<byte> IdOfFillKey(ReadOnlyMemory<byte> key) =>
+        key[(name.Length + FillMark.Length + "00/".Length)..];
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
@@ -262,29 +222,6 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         fourth.CopyTo(key.AsSpan(key.Length - fourth.Length));
         return key;
     }
-
-    /// <summary>
-    /// Returns whether a write to <paramref name="written"/> may change index keys in <paramref name="read"/>
-    /// (<see cref="MayDerive"/>), in any map in which <paramref name="key"/> could lie. Such a map's name is the key up
-    /// to one of its slashes.
-    /// </summary>
-    private static bool MayDeriveNear(ReadOnlyMemory<byte> key, KeyRange written, KeyRange read)
-    {
-        for (int length = 0; length < key.Length; length++)
-        {
-            if (key.Span[length] == '/' && new MapKeys(key[..length]).MayDeriveHere(written, read))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private bool MayDeriveHere(KeyRange written, KeyRange read) =>
-        written.Overlaps(IndexStates)
-            ? read.Overlaps(Derived) || read.Overlaps(IndexStates)
-            : written.Overlaps(Records) && read.Overlaps(Derived);
 
     private byte[] Join(ReadOnlySpan<byte> mark, ReadOnlySpan<byte> rest = default) =>
         Concat(name.Span, mark, rest, []);

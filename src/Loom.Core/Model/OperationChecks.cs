@@ -15,9 +15,9 @@ internal static class OperationChecks
         LoomErrorCode.InvalidRequest,
         "a put that adds needs a decimal number, and no lease"
     );
-    private static readonly RequestError NoIndexedValues = new(
+    private static readonly RequestError NoRequiredIndexes = new(
         LoomErrorCode.InvalidRequest,
-        "a put has values for indexes that cannot be read, or its key is no record of a map"
+        "a put has a list of indexes that cannot be read, or its key is no record of a map"
     );
     private static readonly RequestError NoGroup = new(
         LoomErrorCode.InvalidRequest,
@@ -35,7 +35,11 @@ internal static class OperationChecks
 
     public static RequestError? Check(RangeQuery query) =>
         CheckKey(query.Range.Start)
-        ?? (query.SortTarget > SortTarget.Value || query.SortOrder > SortOrder.Descend ? InvalidSort : null);
+        ?? (
+            query.SortTarget > SortTarget.Value || query.SortOrder > SortOrder.Descend
+                ? InvalidSort
+                : IndexChecks.Check(query)
+        );
 
     public static RequestError? Check(PutOperation put)
     {
@@ -46,7 +50,7 @@ internal static class OperationChecks
                 : put.KeepLease && put.Lease != LeaseId.None ? LeaseProvided
                 : put.Adds && (put.KeepValue || put.Lease != LeaseId.None || StoredNumber.Read(put.Value.Span) is null)
                     ? NoAmount
-                : !put.IndexedValues.IsEmpty && !HasIndexedValues(put) ? NoIndexedValues
+                : !put.RequiredIndexes.IsEmpty && !IndexChecks.HasValidRequirements(put) ? NoRequiredIndexes
                 : null
             );
     }
@@ -73,8 +77,16 @@ internal static class OperationChecks
         }
 
         int room = OperationLimits.MaxOperations;
-        return CheckOperations(transaction, OperationLimits.MaxNesting, ref room);
+        return CheckOperations(transaction, OperationLimits.MaxNesting, ref room)
+            ?? (UsesIndexes(transaction) ? IndexChecks.Check(transaction) : null);
     }
+
+    private static bool UsesIndexes(Transaction transaction) =>
+        transaction.Success.Any(UsesIndexes) || transaction.Failure.Any(UsesIndexes);
+
+    private static bool UsesIndexes(Operation operation) =>
+        operation is IndexOperation or RangeOperation { Query.Source: not RangeSource.Keys }
+        || (operation is NestedOperation nested && UsesIndexes(nested.Transaction));
 
     // An unknown condition must not reach the log, where each member would take it for a newer version's and stop.
     private static RequestError? Check(Compare compare) =>
@@ -83,11 +95,8 @@ internal static class OperationChecks
                 Target: >= CompareTarget.Version and <= CompareTarget.Count,
                 Operator: >= CompareOperator.Equal and <= CompareOperator.NotEqual
             }
-            ? CheckKey(compare.Range.Start)
+            ? CheckKey(compare.Range.Start) ?? IndexChecks.Check(compare)
             : UnknownCondition;
-
-    private static bool HasIndexedValues(PutOperation put) =>
-        MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record && IndexedValues.Read(put.IndexedValues) is not null;
 
     private static RequestError? CheckKey(ReadOnlyMemory<byte> key) =>
         key.IsEmpty ? EmptyKey
@@ -147,7 +156,7 @@ internal static class OperationChecks
                 DeleteOperation delete => Check(delete),
                 RangeOperation range => Check(range.Query),
                 NestedOperation nested => CheckOperations(nested.Transaction, nesting - 1, ref room),
-                ConflictOperation => null,
+                ConflictOperation or IndexOperation => null,
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),
             };
             if (error is not null)

@@ -18,49 +18,13 @@ internal struct PackedParts(ReadOnlyMemory<byte> bytes)
     /// </summary>
     public readonly bool IsAtEnd => rest.IsEmpty;
 
-    /// <summary>
-    /// Returns <paramref name="prefix"/>, followed by each of the byte strings in <paramref name="parts"/> with its
-    /// 16-bit length before it.
-    /// </summary>
-    public static byte[] Write(ReadOnlySpan<byte> prefix, ReadOnlySpan<ReadOnlyMemory<byte>> parts)
-    {
-        int length = prefix.Length;
-        foreach (ReadOnlyMemory<byte> part in parts)
-        {
-            length += LengthBytes + part.Length;
-        }
-
-        byte[] written = new byte[length];
-        prefix.CopyTo(written);
-        Span<byte> free = written.AsSpan(prefix.Length);
-        foreach (ReadOnlyMemory<byte> part in parts)
-        {
-            Append(ref free, part.Span);
-        }
-
-        return written;
-    }
-
-    /// <summary>
-    /// Writes a byte string with its 16-bit length before it, and moves <paramref name="free"/> past what it has
-    /// written.
-    /// </summary>
-    public static void Append(ref Span<byte> free, scoped ReadOnlySpan<byte> part)
-    {
-        AppendLength(ref free, part.Length);
-        part.CopyTo(free);
-        free = free[part.Length..];
-    }
-
-    /// <summary>
-    /// Writes the length of a part whose bytes the caller writes next, and moves <paramref name="free"/> past that
-    /// length.
-    /// </summary>
-    public static void AppendLength(ref Span<byte> free, long length)
-    {
-        BinaryPrimitives.WriteUInt16BigEndian(free, checked((ushort)length));
-        free = free[LengthBytes..];
-    }
+    /// <summary>Returns the byte strings in one array, each with its 16-bit length before it.</summary>
+    public static byte[] Write(IEnumerable<byte[]> parts) =>
+        [
+            .. parts.SelectMany(
+                IEnumerable<byte> (part) => [checked((byte)(part.Length >> 8)), (byte)part.Length, .. part]
+            ),
+        ];
 
     public readonly PackedParts GetEnumerator() => this;
 
@@ -90,16 +54,5 @@ internal struct PackedParts(ReadOnlyMemory<byte> bytes)
         }
 
         return false;
-    }
-
-    public readonly List<ReadOnlyMemory<byte>> ToList()
-    {
-        List<ReadOnlyMemory<byte>> parts = [];
-        foreach (ReadOnlyMemory<byte> part in this)
-        {
-            parts.Add(part);
-        }
-
-        return parts;
     }
 }

@@ -36,13 +36,10 @@ public sealed record PutOperation : Operation
     internal bool Adds { get; init; }
 
     /// <summary>
-    /// The indexes that the writer of a record requires, or the entries of a build, as
-    /// <see cref="Store.Model.IndexedValues.Write"/> encodes them. It may be empty.
+    /// The ids of the indexes on which the writer of a record relies, as <see cref="PackedParts"/>. The put is refused if
+    /// one is not defined, or if it takes a new value in a unique one that is not built. The store keeps all in any case.
     /// </summary>
-    internal ReadOnlyMemory<byte> IndexedValues { get; init; }
-
-    /// <summary>Whether the put leaves the record as it is, and only replaces its index entries.</summary>
-    internal bool OnlyReindexes => IndexedValues.Span is [(byte)IndexedWrite.Reindex, ..];
+    internal ReadOnlyMemory<byte> RequiredIndexes { get; init; }
 
     /// <summary>Whether the result of the put depends on the stored record.</summary>
     internal bool ReadsRecord => KeepValue || KeepLease || Adds;
@@ -54,7 +51,7 @@ public sealed record PutOperation : Operation
         other is not null
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span)
-        && IndexedValues.Span.SequenceEqual(other.IndexedValues.Span)
+        && RequiredIndexes.Span.SequenceEqual(other.RequiredIndexes.Span)
         && (Lease, IncludePrevious, KeepValue, KeepLease, Adds)
             == (other.Lease, other.IncludePrevious, other.KeepValue, other.KeepLease, other.Adds);
 

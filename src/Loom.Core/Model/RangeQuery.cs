@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom;
 
 /// <summary>
@@ -55,6 +57,9 @@ public sealed record RangeQuery
     /// walk the rest of the range to count it.
     /// </summary>
     internal bool SkipsCount { get; init; }
+
+    /// <summary>What the range selects. By default, that is keys.</summary>
+    internal RangeSource Source { get; init; }
 
     /// <summary>Whether the store must look beyond the limit, to count the keys that it does not return.</summary>
     internal bool CountsRest => Limit > 0 && !SkipsCount && !CountOnly && !Range.IsSingle;

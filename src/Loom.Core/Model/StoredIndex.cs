@@ -1,47 +1,60 @@
-using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Loom.Store.Model;
 
-/// <summary>An index as the store has it: its definition and the keys beside it (<see cref="MapKeys"/>).</summary>
+/// <summary>An index as a read of the store's catalog describes it.</summary>
 /// <param name="Id">Its <see cref="IndexDefinition.Id"/>.</param>
-/// <param name="Definition">The definition, or null if its stored value is damaged.</param>
-/// <param name="Created">The revision that defined the index. An index that is dropped and defined again gets a new
-/// one.</param>
-internal sealed record StoredIndex(string Id, IndexDefinition? Definition, Revision Created)
+/// <param name="Definition">Its definition.</param>
+internal sealed record StoredIndex(string Id, IndexDefinition Definition)
 {
-    public string Name => IndexDefinition.NameOf(Id);
+    [JsonIgnore]
+    public string Name => Definition.Name;
 
-    /// <summary>Whether every record has its entries.</summary>
-    public bool IsBuilt { get; init; }
+    /// <summary>The store's revision when the index was defined.</summary>
+    public long DefinedAt { get; init; }
 
-    /// <summary>Why the last build of the index failed, or null.</summary>
+    /// <summary>The first revision at which every record has its entries, or 0 during the build.</summary>
+    public long BuiltAt { get; init; }
+
+    [JsonIgnore]
+    public bool IsBuilt => BuiltAt > 0;
+
+    /// <summary>
+    /// When the index was last queried or named by a put, in milliseconds since 1970, or 0 if that is not known yet. It may
+    /// be about 25 seconds too early.
+    /// </summary>
+    public long UsedAt { get; init; }
+
+    /// <summary>
+    /// The version of the map with which an application has last read all records, and has found the values that they
+    /// store. It is 0 if none has.
+    /// </summary>
+    public int VerifiedVersion { get; init; }
+
+    /// <summary>Why the build cannot go on, or why an application reads other values than are stored. Otherwise null.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>A text that says which records share a value although the index is unique, or null.</summary>
-    public string? Duplicates { get; init; }
+    /// <summary>In a unique index, how many records repeat the value of another.</summary>
+    public long Duplicates { get; init; }
 
-    /// <summary>Parses the stored indexes of a map.</summary>
-    /// <param name="map">The map.</param>
-    /// <param name="pairs">All keys of <see cref="MapKeys.IndexStates"/>, with their values.</param>
-    public static StoredIndex[] ReadAll(MapKeys map, IReadOnlyList<KeyValue> pairs)
-    {
-        ILookup<(string Index, string State), KeyValue> byState = pairs.ToLookup(pair => map.ReadState(pair.Key.Span));
-        return
-        [
-            .. byState
-                .Where(one => one.Key.State == "" && IndexDefinition.IsId(one.Key.Index))
-                .Select(one => Read(one.Key.Index, one.First())),
-        ];
+    /// <summary>The number of records with <see cref="MapKeys.UnknownValue"/>. Queries fail while there is one.</summary>
+    public long UnknownRecords { get; init; }
 
-        StoredIndex Read(string id, KeyValue definition) =>
-            new(id, IndexDefinition.Read(definition.Value.Span), definition.CreateRevision)
-            {
-                IsBuilt = byState.Contains((id, MapKeys.Built)),
-                Problem = Text(id, MapKeys.Problem),
-                Duplicates = Text(id, MapKeys.Duplicates),
-            };
+    /// <summary>Returns the read for the indexes of all maps whose records lie in a range.</summary>
+    public static RangeQuery Query(KeyRange keys) => new(keys) { Source = RangeSource.Catalog };
 
-        string? Text(string id, string state) =>
-            byState[(id, state)].Select(pair => Encoding.UTF8.GetString(pair.Value.Span)).FirstOrDefault();
-    }
+    /// <summary>Parses one pair of such a read.</summary>
+    public static StoredIndex Read(KeyValue pair) =>
+        JsonSerializer.Deserialize(pair.Value.Span, IndexDefinitionJson.Default.StoredIndex)!;
+
+    /// <summary>Parses the result of such a read for one map, in the order of the ids.</summary>
+    public static StoredIndex[] ReadAll(RangeResult read) =>
+        [.. read.KeyValues.Select(Read).OrderBy(index => index.Id, StringComparer.Ordinal)];
+
+    public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, IndexDefinitionJson.Default.StoredIndex);
+
+    /// <summary>Returns whether no use of the index has been noted for this long.</summary>
+    public bool IsUnusedFor(TimeSpan time, DateTimeOffset now) =>
+        UsedAt > 0 && now.ToUnixTimeMilliseconds() - UsedAt >= time.TotalMilliseconds;
 }

@@ -22,27 +22,38 @@ internal static class Duplicates
     public static async Task<List<string[]>> FindAsync(
         ILoomStore store,
         MapKeys keys,
-        string index,
+        StoredIndex index,
         CancellationToken ct
     )
     {
-        KeyRange entries = keys.Entries(index);
+        if (index.Duplicates == 0)
+        {
+            return [];
+        }
+
+        KeyRange entries = keys.Entries(index.Id);
         Revision at = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
         List<string[]> groups = [];
         List<string> owners = [];
         ReadOnlyMemory<byte> value = default;
         int listed = 0;
-        RangeQuery first = new(entries) { Revision = at, Limit = FirstStep };
+        RangeQuery first = new(entries)
+        {
+            Revision = at,
+            Limit = FirstStep,
+            KeysOnly = true,
+            Source = RangeSource.IndexAsIs,
+        };
         await foreach (KeyValue entry in Scan.PairsAsync(new(store), first, ct).ConfigureAwait(false))
         {
-            ReadOnlyMemory<byte> next = entry.Key[entries.Start.Length..^(entry.Value.Length + 1)];
+            (ReadOnlyMemory<byte> next, ReadOnlyMemory<byte> id) = index.Definition.Split(entry.Key);
             if (!next.Span.SequenceEqual(value.Span) || MapKeys.HasNull(next.Span))
             {
                 EndGroup();
             }
 
             value = next;
-            owners.Add(KeyText.Of(entry.Value));
+            owners.Add(KeyText.Of(id));
             if (listed + owners.Count >= MaxRecords)
             {
                 break;

@@ -3,147 +3,112 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Keeps the stored definitions of a map's indexes in line with what the running processes have declared (rule X7).
-/// </summary>
-/// <remarks>
-/// During a rolling deployment, two versions of an application run with different indexes. Each process announces its
-/// indexes under a lease, and an index is retired only when none has it.
-/// Each asynchronous method is one transaction, and is safe to repeat from any process.
-/// </remarks>
+/// <summary>Reads and changes what the store's catalog has for the indexes of one map (rule X7).</summary>
+/// <remarks>Each change is safe to repeat from any process. None is a part of the transaction whose function calls it.</remarks>
 internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
 {
+    /// <summary>
+    /// How long a removed or replaced index must have been unused before it is dropped. In a rolling deployment, the old
+    /// servers would otherwise have it built again, and wait for that, each time that a new server starts.
+    /// </summary>
+    public static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(1);
+
     private MapKeys Keys => map.Keys;
 
-    /// <summary>
-    /// Returns the value of this process's key in <see cref="MapKeys.Processes"/>: the ids of its indexes, separated by
-    /// slashes.
-    /// </summary>
-    public static byte[] WriteProcess(MapIndexes map) =>
-        Encoding.UTF8.GetBytes(string.Join('/', map.All.Select(index => index.Id)));
-
-    /// <summary>Returns whether a process has announced the index with this id.</summary>
-    public static bool ProcessHas(KeyValue process, string index) =>
-        KeyText.Of(process.Value).Split('/').Contains(index);
-
-    /// <summary>
-    /// Defines the indexes of a declared map, and retires those that the application does not need any more.
-    /// </summary>
-    public Task<bool> SynchronizeAsync(CancellationToken ct) =>
-        ChangeAsync(
-            async (t, seen) =>
-            {
-                foreach (IndexLayout own in map.All)
-                {
-                    await DefineAsync(t, seen, own).ConfigureAwait(false);
-                }
-
-                foreach (StoredIndex other in seen.Indexes.Where(stored => !map.Has(stored.Id)))
-                {
-                    Retire(t, seen, other);
-                }
-            },
-            ct
-        );
-
-    /// <summary>
-    /// Defines the indexes of a map that no host has declared, but only if the map has no records yet, because then
-    /// there is nothing to build.
-    /// </summary>
-    public Task<bool> DefineIfEmptyAsync(CancellationToken ct) =>
-        ChangeAsync(
-            async (t, seen) =>
-            {
-                if (!await t.Reader.HasAnyAsync(Keys.Records).ConfigureAwait(false))
-                {
-                    foreach (IndexLayout own in map.All)
-                    {
-                        await DefineAsync(t, seen, own).ConfigureAwait(false);
-                    }
-                }
-            },
-            ct
-        );
-
-    public Task<bool> DefineAsync(IndexLayout index, CancellationToken ct) =>
-        ChangeAsync((t, seen) => DefineAsync(t, seen, index), ct);
-
-    /// <summary>Drops the stored indexes that match. The store deletes their entries, if need be in steps.</summary>
-    public Task<bool> DropAsync(Func<StoredIndex, bool> matches, CancellationToken ct) =>
-        ChangeAsync(
-            (t, seen) =>
-            {
-                foreach (StoredIndex stored in seen.Indexes.Where(matches))
-                {
-                    t.Delete(Keys.Definition(stored.Id));
-                }
-
-                return ValueTask.CompletedTask;
-            },
-            ct
-        );
-
-    private async ValueTask DefineAsync(LoomTransaction t, Seen seen, IndexLayout own)
+    /// <summary>Reads the map's indexes. That is linearizable, because no revision tells of a change of the catalog.</summary>
+    public async Task<StoredIndex[]> ReadAsync(CancellationToken ct)
     {
-        StoredIndex? stored = Array.Find(seen.Indexes, one => one.Id == own.Id);
-        if (stored is null)
+        TransactionReads.Enter(null);
+        return StoredIndex.ReadAll(
+            await store
+                .RangeAsync(StoredIndex.Query(Keys.Records), ReadConsistency.Linearizable, ct)
+                .ConfigureAwait(false)
+        );
+    }
+
+    /// <summary>Reads the state of one index, or null if the store does not have it.</summary>
+    public async Task<StoredIndex?> FindAsync(IndexLayout index, CancellationToken ct) =>
+        index.In(await ReadAsync(ct).ConfigureAwait(false));
+
+    /// <summary>
+    /// Defines the map object's indexes that the store lacks, and returns all that it then has. A map that no host has
+    /// declared gets them only while it has no records, so that a script never starts a build by accident.
+    /// </summary>
+    public async Task<StoredIndex[]> DefineMissingAsync(CancellationToken ct)
+    {
+        StoredIndex[] stored = await ReadAsync(ct).ConfigureAwait(false);
+        IndexOperation[] missing =
+        [
+            .. map.All.Where(own => own.In(stored) is null).Select(own => IndexOperation.Define(Keys, own.Definition)),
+        ];
+        if (missing.Length == 0)
         {
-            t.Put(Keys.Definition(own.Id).AsMemory(), own.Definition.Write());
-            if (!await t.Reader.HasAnyAsync(Keys.Records).ConfigureAwait(false))
-            {
-                t.Put(Keys.State(own.Id, MapKeys.Built).AsMemory(), default);
-            }
+            return stored;
         }
+
+        Compare[] conditions = map.IsDeclared ? [] : [new(Keys.Records, CompareTarget.Count, CompareOperator.Equal)];
+        await ChangeAsync(conditions, missing, ct).ConfigureAwait(false);
+        return await ReadAsync(ct).ConfigureAwait(false);
+    }
+
+    /// <summary>Drops the stored indexes that match, and returns whether there was one.</summary>
+    public async Task<bool> DropAsync(Func<StoredIndex, bool> matches, CancellationToken ct)
+    {
+        StoredIndex[] stored = await ReadAsync(ct).ConfigureAwait(false);
+        IndexOperation[] drops = [.. stored.Where(matches).Select(DropOf)];
+        return drops.Length > 0 && await ChangeAsync([], drops, ct).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Drops a stored index that this process's map has removed or replaced, once no process declares it, and the new
-    /// index of the same name, if any, is built. Until then the old one serves and protects.
+    /// Drops an index that the map object has removed or replaced, and returns true, unless it is still in use or its
+    /// successor cannot be queried yet. Until then the old one serves and protects.
     /// </summary>
-    private void Retire(LoomTransaction t, Seen seen, StoredIndex other)
+    public async Task<bool> TryRetireAsync(StoredIndex old, StoredIndex[] stored, CancellationToken ct)
     {
-        bool isUsed = seen.Processes.Any(process => ProcessHas(process, other.Id));
-
         // After a rename, the successor has another name.
-        bool awaitsSuccessor = map.All.Any(own =>
-            (own.Name == other.Name || own.Definition.IsUnique)
-            && !Array.Exists(seen.Indexes, stored => stored.Id == own.Id && stored.IsBuilt)
-        );
-        if (map.Retires(other) && !isUsed && !awaitsSuccessor)
+        IndexLayout[] successors = [.. map.All.Where(own => own.Name == old.Name || own.Definition.IsUnique)];
+        if (
+            !old.IsUnusedFor(GracePeriod, store.Time.GetUtcNow())
+            || !successors.All(own => own.Mismatch is null && own.In(stored) is { IsBuilt: true, UnknownRecords: 0 })
+        )
         {
-            t.Delete(Keys.Definition(other.Id));
+            return false;
         }
+
+        // The store tests that again. Two versions that each replace the index of the other must not drop both.
+        Compare[] conditions = Array.ConvertAll(successors, own => new Compare(
+            Keys.Unknown(own.Id),
+            CompareTarget.Count,
+            CompareOperator.Equal
+        )
+        {
+            Source = RangeSource.Index,
+        });
+        return await ChangeAsync(conditions, [DropOf(old)], ct).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Runs a change of the map's index definitions as one transaction. The function gets the stored indexes, and the
-    /// running processes that have declared the map.
-    /// </summary>
-    /// <returns>Whether it has written anything.</returns>
-    private async Task<bool> ChangeAsync(Func<LoomTransaction, Seen, ValueTask> change, CancellationToken ct)
+    /// <summary>Has the store index these records now, ahead of the build.</summary>
+    public async Task IndexNowAsync(IndexLayout index, IEnumerable<ReadOnlyMemory<byte>> records, CancellationToken ct)
     {
-        bool writes = false;
-        await store.ReadBarrierAsync(ct).ConfigureAwait(false);
-        CommitLoop loop = Writer.Of(store).Loop with { Timeout = map.Timeout, IsFresh = true };
-
-        // A process may have died while it dropped an index, which cannot be defined again until that is finished.
-        await SteppedDelete.FinishDropsAsync(store, Keys, ct).ConfigureAwait(false);
-        await loop.RunAsync(RunOnceAsync, ct).ConfigureAwait(false);
-        if (writes)
+        const int RecordsInRequest = 16;
+        IndexOperation step = IndexOperation.Of(IndexAction.Build, Keys, index.Id);
+        foreach (
+            IndexOperation[] some in records
+                .Select(key => step with { Records = KeyRange.Single(key) })
+                .Chunk(RecordsInRequest)
+        )
         {
-            await SteppedDelete.FinishDropsAsync(store, Keys, ct).ConfigureAwait(false);
-        }
-
-        return writes;
-
-        async ValueTask RunOnceAsync(LoomTransaction t)
-        {
-            StoredIndex[] indexes = await map.ReadStoredAsync(t.Reader, ct).ConfigureAwait(false);
-            RangeResult processes = await t.RangeAsync(Keys.Processes).ConfigureAwait(false);
-            await change(t, new Seen(indexes, processes.KeyValues)).ConfigureAwait(false);
-            writes = t.Reads.Writes.Count > 0;
+            await ChangeAsync([], some, ct).ConfigureAwait(false);
         }
     }
 
-    private sealed record Seen(StoredIndex[] Indexes, IReadOnlyList<KeyValue> Processes);
+    public Task ChangeAsync(IndexOperation change, CancellationToken ct) => ChangeAsync([], [change], ct);
+
+    private IndexOperation DropOf(StoredIndex index) => IndexOperation.Of(IndexAction.Drop, Keys, index.Id);
+
+    private async Task<bool> ChangeAsync(Compare[] conditions, IndexOperation[] changes, CancellationToken ct)
+    {
+        TransactionReads.Enter(null);
+        return (await store.TransactAsync(new(conditions, changes, []), null, ct).ConfigureAwait(false)).Succeeded;
+    }
 }

@@ -64,7 +64,7 @@ internal static class IndexErrors
         return new(
             LoomErrorCode.IndexNotBuilt,
             map.IsDeclared
-                ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later. The build needs a host that has started, and may write the map."
+                ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later."
                 : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you."
         );
     }
@@ -98,15 +98,13 @@ internal static class IndexErrors
         new(
             LoomErrorCode.IndexNotBuilt,
             $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an initializer or an upgrade function supplies the value. If it is a constant default, declare it with [DefaultValue] on the property. Otherwise store it: call UpdateAsync(key, old => old) for each record."
-                + (
-                    index.Definition.IsUnique
-                        ? " A unique index refuses that until it is built, so drop the index first, and add it again afterwards."
-                        : ""
-                )
         );
 
     public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>
-        ReadsOtherValue(map, index, KeyText.Of(map.Keys.Record(MapKeys.IdInEntry(entry.Span, map.IdParts))));
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so a query might miss it. Nothing was read. If that record lacks the indexed member, declare a constant default with [DefaultValue] on the property, or call UpdateAsync(key, old => old) for each such record. If it is no JSON, has another type there, or has too many indexed values, put it again or delete it."
+        );
 
     public static LoomException CannotIndex(string record, Exception reason) =>
         new(
@@ -114,12 +112,6 @@ internal static class IndexErrors
             $"The record {KeyText.Show(record)} cannot be indexed. {reason.Message}",
             WriteOutcome.NotApplied,
             reason
-        );
-
-    public static LoomException EntryWithoutRecord(MapIndexes map, IndexLayout index) =>
-        new(
-            LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' of the map '{map.Name}' has an entry without a record. Nothing was applied. Call DropIndexAsync, and then RebuildAsync."
         );
 
     public static LoomException Dropped(MapIndexes map, IndexLayout index) =>
@@ -133,7 +125,7 @@ internal static class IndexErrors
             LoomErrorCode.RequestTooLarge,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexList.MaxBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
+                $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexValues.MaxBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
             )
         );
 

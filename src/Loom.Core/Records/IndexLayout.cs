@@ -23,10 +23,10 @@ internal sealed class IndexLayout(
     /// <summary>Computes a record's values in this index from its id and its JSON (<see cref="SelectorRun"/>).</summary>
     public IndexValues Evaluate(string id, JsonElement json)
     {
-        ReadOnlyMemory<byte>[] values = new SelectorRun(id, json, checks).ValuesOf(definition.Selector);
-        return values is [var only] && only.Equals(MapKeys.UnknownValue)
+        IndexValues values = new(new SelectorRun(id, json, checks).ValuesOf(definition.Selector));
+        return values.IsUnknown
             ? throw new FormatException($"The JSON lacks a member of {definition.Selector}.")
-            : new(Id, values);
+            : values;
     }
 
     /// <summary>Returns the values that a stored record has in this index.</summary>
@@ -34,29 +34,9 @@ internal sealed class IndexLayout(
     /// IndexNotBuilt, if the application reads other values than are stored.</exception>
     public IndexValues ValuesOf(KeyValue record) => valuesOfStored(this, record);
 
-    /// <summary>
-    /// Returns the values that a stored record has in this index. It returns null if this process cannot read the
-    /// record, reads other values than are stored, or the values are too large.
-    /// </summary>
-    /// <param name="record">The stored record.</param>
-    /// <param name="fault">What is wrong with the record, or null. A higher version is no fault.</param>
-    public IndexValues? TryValuesOf(KeyValue record, out LoomException? fault)
-    {
-        fault = null;
-        try
-        {
-            return ValuesOf(record);
-        }
-        catch (LoomException error)
-            when (error.Code
-                    is LoomErrorCode.UnreadableRecord
-                        or LoomErrorCode.RequestTooLarge
-                        or LoomErrorCode.OutdatedMap
-                        or LoomErrorCode.IndexNotBuilt
-            )
-        {
-            fault = error.Code == LoomErrorCode.OutdatedMap ? null : error;
-            return null;
-        }
-    }
+    /// <summary>Why this process must not query the index (<see cref="IndexVerifier"/>), or null. Any thread may set it.</summary>
+    public string? Mismatch { get; set; }
+
+    /// <summary>Finds this index among those that the store has.</summary>
+    public StoredIndex? In(StoredIndex[] stored) => Array.Find(stored, one => one.Id == Id);
 }

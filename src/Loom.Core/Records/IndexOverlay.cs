@@ -106,7 +106,7 @@ internal sealed class IndexOverlay(MapIndexes map, IndexLayout? index, WrittenEn
     {
         ReadOnlyMemory<byte> record = index is null
             ? entry.Key
-            : map.Keys.Record(MapKeys.IdInEntry(entry.Key.Span, map.IdParts));
+            : map.Keys.Record(index.Definition.Split(entry.Key).Id.Span);
         return written.Replaces(KeyRange.Single(record));
     }
 }

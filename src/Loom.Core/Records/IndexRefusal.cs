@@ -29,7 +29,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             .Exists(put =>
                 MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record
                 && !maps.Any(map => map.Keys.Records.Contains(put.Key.Span))
-            ) || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Derived);
+            ) || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Fill);
 
     /// <summary>
     /// Fixes the cause for which the store has refused a commit because of this map's indexes, or throws an error that
@@ -66,25 +66,13 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     /// </summary>
     private async Task<StoredIndex[]> RequireDefinedAsync(CancellationToken ct)
     {
-        IndexDefinitions definitions = new(store, map);
-        if (map.IsDeclared)
-        {
-            await definitions.SynchronizeAsync(ct).ConfigureAwait(false);
-        }
-
-        StoredIndex[] stored = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
-        if (map.IsDeclared || Undefined(stored) is null)
-        {
-            return stored;
-        }
-
-        await definitions.DefineIfEmptyAsync(ct).ConfigureAwait(false);
-        stored = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
-        return Undefined(stored) is { } undefined ? throw IndexErrors.NotBuilt(map, undefined, problem: null) : stored;
+        StoredIndex[] stored = await new IndexDefinitions(store, map).DefineMissingAsync(ct).ConfigureAwait(false);
+        return !map.IsDeclared && Undefined(stored) is { } undefined
+            ? throw IndexErrors.NotBuilt(map, undefined, problem: null)
+            : stored;
     }
 
-    private IndexLayout? Undefined(StoredIndex[] stored) =>
-        map.All.FirstOrDefault(own => !Array.Exists(stored, one => one.Id == own.Id));
+    private IndexLayout? Undefined(StoredIndex[] stored) => map.All.FirstOrDefault(own => own.In(stored) is null);
 
     /// <summary>
     /// Throws if a value that the commit adds to a unique index is taken, or if the index is not built and the call
@@ -93,23 +81,70 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     private async Task CheckAsync(StoredIndex index, List<Claim> wanted, bool mayWait, CancellationToken ct)
     {
         IndexLayout? unbuilt = index.IsBuilt ? null : map.All.First(own => own.Id == index.Id);
-        if (unbuilt is not null)
+        Claim[] added = await WithoutEntriesAsync(index, wanted, ct).ConfigureAwait(false);
+        if (unbuilt is not null && await FindKeptAsync(index, added, ct).ConfigureAwait(false) is { Count: > 0 } kept)
         {
-            // Index the commit's own records now. A write that keeps its record's values then adds no new value, and
-            // need not wait for the build.
-            await new IndexBuilder(store, map, unbuilt)
-                .IndexAsync(puts.Select(put => put.Key.ToArray()), ct)
-                .ConfigureAwait(false);
+            // Once these records are indexed, the store sees that they take no new value, and need not wait for the build.
+            await new IndexDefinitions(store, map).IndexNowAsync(unbuilt, kept, ct).ConfigureAwait(false);
+            added = await WithoutEntriesAsync(index, added, ct).ConfigureAwait(false);
         }
 
-        KeyValue?[] entries = await new Reader(store)
-            .GetManyAsync(wanted.Select(one => map.Keys.Entry(index.Id, one.Value.Span, one.Id.Span)), default, ct)
-            .ConfigureAwait(false);
-        Claim[] added = [.. wanted.Where((_, i) => entries[i] is null)];
         await RequireFreeAsync(index, wanted, added, ct).ConfigureAwait(false);
         if (added.Length > 0 && unbuilt is not null && (!map.IsDeclared || !mayWait || index.Problem is not null))
         {
             throw IndexErrors.NotBuilt(map, unbuilt, index.Problem);
+        }
+    }
+
+    /// <summary>Returns the claims for which the index has no entry yet.</summary>
+    private async Task<Claim[]> WithoutEntriesAsync(
+        StoredIndex index,
+        IReadOnlyList<Claim> claims,
+        CancellationToken ct
+    )
+    {
+        RangeQuery[] queries =
+        [
+            .. from claim in claims
+            let position = map.Keys.Entry(index.Id, claim.Value.Span, claim.Id.Span)
+            select new RangeQuery(new KeyRange(position, (byte[])[.. position, 0]))
+            {
+                CountOnly = true,
+                Source = RangeSource.IndexAsIs,
+            },
+        ];
+        RangeResult[] found = await RangeBatch
+            .ReadAsync(store, queries, ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        return [.. claims.Where((_, i) => found[i].TotalCount == 0)];
+    }
+
+    /// <summary>Returns the keys of the stored records that already have a value which the commit claims for them.</summary>
+    private async Task<List<ReadOnlyMemory<byte>>> FindKeptAsync(
+        StoredIndex index,
+        Claim[] claims,
+        CancellationToken ct
+    )
+    {
+        ILookup<KeyRange, ReadOnlyMemory<byte>> byRecord = claims.ToLookup(
+            one => KeyRange.Single(map.Keys.Record(one.Id.Span)),
+            one => one.Value
+        );
+        KeyValue?[] records = await new Reader(store)
+            .GetManyAsync(byRecord.Select(one => one.Key.Start.ToArray()), default, ct)
+            .ConfigureAwait(false);
+        return [.. records.OfType<KeyValue>().Where(KeepsValue).Select(record => record.Key)];
+
+        bool KeepsValue(KeyValue record)
+        {
+            ReadOnlyMemory<byte>[] stored = index.Definition.ValuesOf(
+                map.Keys.IdOf(record.Key).Span,
+                record.Value,
+                out _
+            );
+            return new SortedSet<ReadOnlyMemory<byte>>(stored, ByteOrder.Instance).Overlaps(
+                byRecord[KeyRange.Single(record.Key)]
+            );
         }
     }
 
@@ -125,9 +160,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             {
                 using JsonDocument json = SelectorRun.Parse(put.Value);
                 SelectorRun run = new(KeyText.Of(id), json.RootElement);
-                ReadOnlyMemory<byte>[] values = run.ValuesOf(
-                    index.Definition?.Selector ?? throw new FormatException("Its definition is malformed.")
-                );
+                ReadOnlyMemory<byte>[] values = run.ValuesOf(index.Definition.Selector);
                 if (map.Has(index.Id) || !run.HasOnlyDefaults)
                 {
                     claims.AddRange(
@@ -155,6 +188,8 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         RangeQuery[] queries = Array.ConvertAll(added, one => new RangeQuery(map.Keys.Entries(index.Id, one.Value.Span))
         {
             Limit = 100,
+            KeysOnly = true,
+            Source = RangeSource.IndexAsIs,
         });
         RangeResult[] found = await RangeBatch
             .ReadAsync(store, queries, ReadConsistency.Local, ct)
@@ -163,7 +198,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         {
             string id = KeyText.Of(added[i].Id);
             string? owner = found[i]
-                .KeyValues.Select(entry => entry.Value)
+                .KeyValues.Select(entry => index.Definition.Split(entry.Key).Id)
                 .Where(other => map.Keys.Record(other.Span) is var key && !written.Exists(range => range.Contains(key)))
                 .Concat(byValue[KeyText.Of(added[i].Value)].Select(other => other.Id))
                 .Select(KeyText.Of)

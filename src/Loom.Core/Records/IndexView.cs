@@ -8,8 +8,8 @@ namespace Loom.Store.Records;
 /// revision.
 /// </summary>
 /// <remarks>
-/// A query of an index must equal a filter over all records, or fail (rule X7). So the first step is read together with
-/// the index's "built" key and its entries of unknown value, at one revision.
+/// A query of an index must equal a filter over all records, or fail (rule X7). The store refuses it if the index may lack
+/// a record. This class then finds the reason, and waits for the build if that is allowed.
 /// </remarks>
 /// <param name="First">The first step. Its revision is that of the whole query.</param>
 /// <param name="Overlay">The corrections that the stored entries need, or null if there are none.</param>
@@ -36,8 +36,8 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
 
         if (index is null)
         {
-            RangeResult[] records = await Scan.StepAsync(reader, first, [], consistency, ct).ConfigureAwait(false);
-            return new(AtRevisionOf(first, records[0]), null);
+            RangeResult records = await Scan.StepAsync(reader, first, consistency, ct).ConfigureAwait(false);
+            return new(AtRevisionOf(first, records), null);
         }
 
         for (Backoff backoff = new(map.Timeout); ; consistency = ReadConsistency.Local)
@@ -47,18 +47,39 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
                 return view;
             }
 
-            // The query names its revision, and no build can change the past.
-            if (first.Revision.Number > 0)
-            {
-                throw IndexErrors.NotBuiltThen(map, index, first.Revision);
-            }
-
-            await WaitForBuildAsync(reader.Store, map, index, backoff, ct).ConfigureAwait(false);
-            if (reader.Transaction is { } run)
+            await RequireKnownValuesAsync(reader, map, index, first.Revision, ct).ConfigureAwait(false);
+            long builtAt = await WaitForBuildAsync(reader.Store, map, index, backoff, first.Revision, ct)
+                .ConfigureAwait(false);
+            if (reader.Transaction is { } run && run.Revision < builtAt)
             {
                 run.Repeat();
                 throw IndexErrors.NotBuiltThen(map, index, new Revision(run.Revision));
             }
+        }
+    }
+
+    /// <summary>Throws if the index has a record whose values the store could not compute, and names that record.</summary>
+    public static async ValueTask RequireKnownValuesAsync(
+        Reader reader,
+        MapIndexes map,
+        IndexLayout index,
+        Revision at,
+        CancellationToken ct
+    )
+    {
+        RangeQuery unknown = new(map.Keys.Unknown(index.Id))
+        {
+            Source = RangeSource.IndexAsIs,
+            Revision = at,
+            KeysOnly = true,
+            Limit = 1,
+        };
+        if (
+            await reader.RangeAsync(unknown, ReadConsistency.Local, ct).ConfigureAwait(false) is
+            { KeyValues: [var entry] }
+        )
+        {
+            throw IndexErrors.UnknownValue(map, index, entry.Key);
         }
     }
 
@@ -80,9 +101,8 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         CancellationToken ct
     )
     {
-        RangeResult[] read = await Scan.StepAsync(reader.BeforeOwnWrites(), count, [], consistency, ct)
-            .ConfigureAwait(false);
-        RangeResult stored = AtRevisionOf(count, read[0]);
+        RangeResult read = await Scan.StepAsync(reader.BeforeOwnWrites(), count, consistency, ct).ConfigureAwait(false);
+        RangeResult stored = AtRevisionOf(count, read);
         WrittenEntries written = reader.AddOwnWrites(new(map.Keys, null), stored.Revision);
         return new(stored, written.IsEmpty ? null : new(map, null, written));
     }
@@ -96,27 +116,19 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         CancellationToken ct
     )
     {
-        RangeQuery built = new(KeyRange.Single(map.Keys.State(index.Id, MapKeys.Built)))
+        if (index.Mismatch is { } mismatch)
         {
-            Revision = first.Revision,
-            KeysOnly = true,
-        };
-        RangeQuery unknown = built with { Range = map.Keys.Unknown(index.Id), Limit = 1, SkipsCount = true };
-        RangeResult[] read = await Scan.StepAsync(reader, first, [built, unknown], consistency, ct)
-            .ConfigureAwait(false);
-        RangeResult step = AtRevisionOf(first, read[0]);
-
-        // A map that was never written has no definitions yet, and needs none.
-        bool serves =
-            read[1].KeyValues.Count > 0 || await IsEmptyAsync(reader, map, step.Revision, ct).ConfigureAwait(false);
-        if (!serves)
-        {
-            return null;
+            throw new LoomException(LoomErrorCode.IndexNotBuilt, mismatch);
         }
 
-        if (read[2].KeyValues is [var entry])
+        RangeResult step;
+        try
         {
-            throw IndexErrors.UnknownValue(map, index, entry.Key);
+            step = AtRevisionOf(first, await Scan.StepAsync(reader, first, consistency, ct).ConfigureAwait(false));
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.IndexNotBuilt)
+        {
+            return null;
         }
 
         IndexOverlay? overlay = await IndexOverlay
@@ -125,44 +137,35 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         return new(step, overlay);
     }
 
-    private static async ValueTask<bool> IsEmptyAsync(Reader reader, MapIndexes map, Revision at, CancellationToken ct)
-    {
-        RangeQuery any = new(map.Keys.Records)
-        {
-            Revision = at,
-            Limit = 1,
-            SkipsCount = true,
-            KeysOnly = true,
-        };
-        RangeResult found = await reader
-            .BeforeOwnWrites()
-            .RangeAsync(any, ReadConsistency.Local, ct)
-            .ConfigureAwait(false);
-        return found.KeyValues.Count == 0;
-    }
-
     /// <summary>
-    /// Waits until the index can serve queries, or throws. Only a declared map waits, because no build starts by itself
-    /// for any other map.
+    /// Waits until the index is built, and returns the revision from which it is, or throws. Only a declared map waits. A
+    /// query that names its revision does not, because no build can change the past.
     /// </summary>
-    private static async ValueTask WaitForBuildAsync(
+    private static async ValueTask<long> WaitForBuildAsync(
         ILoomStore store,
         MapIndexes map,
         IndexLayout index,
         Backoff backoff,
+        Revision at,
         CancellationToken ct
     )
     {
-        // These reads are not part of the transaction whose function may be the caller.
-        TransactionReads.Enter(null);
+        IndexDefinitions definitions = new(store, map);
         StoredIndex? stored = null;
         while (await backoff.WaitAsync(ct).ConfigureAwait(false))
         {
-            StoredIndex[] all = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
-            stored = Array.Find(all, one => one.Id == index.Id);
+            Task<StoredIndex[]> reading = map.IsDeclared
+                ? definitions.DefineMissingAsync(ct)
+                : definitions.ReadAsync(ct);
+            stored = index.In(await reading.ConfigureAwait(false));
+            if (at.Number > 0 && (stored is not { IsBuilt: true } || stored.BuiltAt > at.Number))
+            {
+                throw IndexErrors.NotBuiltThen(map, index, at);
+            }
+
             if (stored is { IsBuilt: true })
             {
-                return;
+                return stored.BuiltAt;
             }
 
             if (!map.IsDeclared || stored?.Problem is not null)

@@ -60,8 +60,6 @@ internal sealed class KeyFormat
     /// </summary>
     public string Forms => string.Join(", ", parts.Select(part => part.Form));
 
-    public int PartCount => parts.Length;
-
     public bool BeginsWithText => parts[0].Form == KeyForms.String;
 
     public static bool IsTuple(Type type) =>

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom;
@@ -17,41 +18,26 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
         : base(source, format) { }
 
     /// <summary>
-    /// Builds this index for the records that the map has, or corrects it, while others go on writing. It replaces a
-    /// stored index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any other,
-    /// call it once after you have added or changed an index. It is safe to repeat, and reads all records each time.
+    /// Has the store build this index for the records that the map has, and waits for that, while others go on writing. It
+    /// replaces a stored index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any
+    /// other, call it once after you have added or changed an index.
     /// </summary>
-    /// <returns>How many records it had to index. That is 0 if the index was right.</returns>
+    /// <remarks>
+    /// It is safe to repeat. Each call first reads all records, to check that this application reads the indexed values
+    /// as they are stored. A build that has begun goes on when the call is cancelled or this process ends.
+    /// </remarks>
+    /// <returns>How many records the map had when the build began. That is 0 if the index was built before.</returns>
     /// <exception cref="UniqueViolationException">
     /// The index is unique, and stored records share values. The exception lists all of them. The index is built all
     /// the same: queries find them all, and no further record can take such a value.
     /// </exception>
     /// <exception cref="LoomException">
-    /// UnreadableRecord, if a record cannot be read. IndexNotBuilt, if a record does not store its indexed value, or
-    /// the index was dropped meanwhile. Correct what the message names, and call again.
+    /// IndexNotBuilt, if a record does not store its indexed value, the store is full, or the index was dropped
+    /// meanwhile. Correct what the message names, and call again.
     /// </exception>
-    public async Task<long> RebuildAsync(CancellationToken cancellationToken = default)
+    public Task<long> RebuildAsync(CancellationToken cancellationToken = default)
     {
-        ILoomStore store = Source.Writer.Store;
-        IndexLayout index = Source.Index!;
         Source.Writer.ThrowIfInTransaction();
-        IndexDefinitions definitions = new(store, Source.Map.Indexes);
-        IndexBuilder builder = new(store, Source.Map.Indexes, index);
-        await definitions.DefineAsync(index, cancellationToken).ConfigureAwait(false);
-        long indexed = await builder.BuildAsync(cancellationToken).ConfigureAwait(false);
-
-        // In a host, the previous definition of the index stays while older processes use it.
-        if (!Source.Map.Indexes.IsDeclared)
-        {
-            await definitions
-                .DropAsync(stored => stored.Name == index.Name && stored.Id != index.Id, cancellationToken)
-                .ConfigureAwait(false);
-        }
-
-        return
-            index.Definition.IsUnique
-            && await builder.FindDuplicatesAsync(cancellationToken).ConfigureAwait(false) is { } duplicates
-            ? throw duplicates
-            : indexed;
+        return new IndexRequest(Source.Writer.Store, Source.Map.Indexes, Source.Index!).RunAsync(cancellationToken);
     }
 }

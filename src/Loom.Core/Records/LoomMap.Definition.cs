@@ -61,7 +61,7 @@ public partial class LoomMap<TKey, TValue>
 
     /// <summary>
     /// Says that this version of the application has given up an index. Call it in the constructor of a map that
-    /// you register with <c>AddMap</c>. Loom drops the index when the last server that declares it has stopped.
+    /// you register with <c>AddMap</c>. Loom drops the index once no server has used it for a minute.
     /// </summary>
     /// <remarks>
     /// Without this call, the store keeps an index that you no longer add, because another service may need it. A

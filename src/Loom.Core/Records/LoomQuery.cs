@@ -119,10 +119,11 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, MaxPageRecords);
         Selection<TKey, TValue> rest = selection with { Reader = selection.Reader.Pinned().AsAt(cursor) };
+        PageCursor cursors = new(rest.Prefix, rest.IsDescending);
         if (cursor is not null)
         {
-            PageCursor before = PageCursor.Parse(cursor, rest.Range, rest.IsDescending);
-            rest = rest with { Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
+            byte[] before = cursors.Parse(cursor, rest.Range);
+            rest = rest with { Range = Scan.Behind(rest.Range, before, rest.IsDescending) };
         }
 
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
@@ -143,7 +144,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         bool hasMore = rest.Filter is null
             ? await run.HasNextAsync(cancellationToken).ConfigureAwait(false)
             : await run.NextAsync(cancellationToken).ConfigureAwait(false) is not null;
-        string? next = hasMore ? rest.Reader.Note(new PageCursor(rest.IsDescending, last).Write()) : null;
+        string? next = hasMore ? rest.Reader.Note(cursors.Write(last.Span)) : null;
         return new(records, run.Revision, next);
     }
 

@@ -29,8 +29,8 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     public TimeSpan Timeout => timeout;
 
-    /// <summary>How many parts a key of the map has: one, or the length of its tuple.</summary>
-    public required int IdParts { get; init; }
+    /// <summary>The version of the records that the map object writes.</summary>
+    public int Version { get; set; } = 1;
 
     /// <summary>
     /// Whether a host has declared this map (<c>AddMap</c>). A declared map stands for a version of the application.
@@ -102,25 +102,19 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         removed.Contains(stored.Name) || All.Any(own => own.Name == stored.Name && own.Id != stored.Id);
 
     /// <summary>The bytes with which a put tells the store that it relies on the indexes of this object.</summary>
-    public byte[] Required =>
-        field ??=
-            All.Count == 0
-                ? []
-                : IndexedValues.Write(IndexedWrite.Requires, [.. All.Select(index => new IndexValues(index.Id, []))]);
+    public byte[] Required => field ??= PackedParts.Write(All.Select(index => KeyText.Bytes(index.Id)));
 
-    /// <summary>Reads the indexes that the store has for this map.</summary>
-    public async ValueTask<StoredIndex[]> ReadStoredAsync(Reader reader, CancellationToken ct)
-    {
-        RangeResult found = await reader
-            .RangeAsync(Keys.IndexStates, ReadConsistency.Linearizable, ct)
-            .ConfigureAwait(false);
-        return StoredIndex.ReadAll(Keys, found.KeyValues);
-    }
+    /// <summary>Returns the note that all records have passed the <see cref="IndexVerifier"/> of this map object.</summary>
+    public IndexOperation Verified(IndexLayout index) =>
+        IndexOperation.Of(IndexAction.NoteVerified, Keys, index.Id) with
+        {
+            Version = Version,
+        };
 
     public static void CheckName(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        if (name.Contains('/', StringComparison.Ordinal) || name.StartsWith('.') || name.Length > 100)
+        if (!IndexDefinition.IsName(name))
         {
             throw new ArgumentException(
                 $"'{name}' cannot be the name of an index. Use at most 100 characters, no slash, and no dot at the start.",

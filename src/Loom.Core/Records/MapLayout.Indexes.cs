@@ -51,7 +51,7 @@ internal sealed partial class MapLayout<TKey, TValue>
     private static bool HasValues(IndexLayout index, string id, ReadOnlyMemory<byte> stored, IndexValues values)
     {
         ReadOnlyMemory<byte>[] own = index.Definition.ValuesOf(KeyText.Bytes(id), stored, out Exception? misfit);
-        return misfit is null && IndexBatch.AreSame(values, new(index.Id, own));
+        return misfit is null && values.SetEquals(own);
     }
 
     /// <summary>Returns the values in each index of a record that this process has just serialized.</summary>
@@ -143,9 +143,9 @@ internal sealed partial class MapLayout<TKey, TValue>
         }
     }
 
-    private void RequireSmall(string id, ReadOnlySpan<IndexValues> values)
+    private void RequireSmall(string id, IndexValues[] values)
     {
-        if (IndexList.BytesOf(values) is > IndexList.MaxBytes and var bytes)
+        if (values.Sum(static one => one.Bytes) is > IndexValues.MaxBytes and var bytes)
         {
             throw IndexErrors.TooLarge(RecordPrefix + id, bytes);
         }

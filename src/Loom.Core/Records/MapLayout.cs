@@ -33,10 +33,10 @@ internal sealed partial class MapLayout<TKey, TValue>
         options.Check();
 
         // Otherwise the map 'a/r' would lie among the records of the map 'a'.
-        if (name.Split('/').Any(part => part is "" or "r" or "i" or ['.', ..]))
+        if (!MapKeys.IsName(KeyText.Bytes(name)))
         {
             throw new ArgumentException(
-                $"'{name}' cannot be the name of a map. No part between slashes may be empty, 'r' or 'i', or begin with a dot. Use a name such as 'shop/orders'.",
+                $"'{name}' cannot be the name of a map. No part between slashes may be empty, 'r', 'i' or '~fill', or begin with a dot. Use a name such as 'shop/orders'.",
                 nameof(name)
             );
         }
@@ -44,7 +44,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         Name = name;
         Keys = keys;
         RecordPrefix = name + "/r/";
-        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!) { IdParts = keys.PartCount };
+        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!);
         VersionKey = Indexes.Keys.Version;
         recordPrefixBytes = Indexes.Keys.Record([]);
         format = new(serializer);
@@ -85,6 +85,7 @@ internal sealed partial class MapLayout<TKey, TValue>
             }
 
             format = format with { Version = version, Upgrade = upgrade };
+            Indexes.Version = version;
         }
     }
 
@@ -138,7 +139,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         {
             Lease = lease ?? LeaseId.None,
             KeepLease = lease is null && Updates.KeepsLease(next.Basis, old),
-            IndexedValues = Indexes.Required,
+            RequiredIndexes = Indexes.Required,
         };
     }
 

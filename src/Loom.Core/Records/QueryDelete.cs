@@ -51,16 +51,23 @@ internal static class QueryDelete
         async Task<KeyRange?> StepAsync(KeyRange range, int limit)
         {
             // This read only divides the range. The transaction decides which records of the part match the query.
-            RangeQuery query = new(range) { KeysOnly = true, Limit = limit };
-            RangeResult[] read = await Scan.StepAsync(
+            RangeQuery query = new(range)
+            {
+                KeysOnly = true,
+                Limit = limit,
+                Source = selection.Source,
+            };
+            IndexView view = await IndexView
+                .OpenAsync(
                     new(selection.Writer.Store),
+                    selection.Map.Indexes,
+                    selection.Index,
                     query,
-                    [],
                     ReadConsistency.Linearizable,
                     ct
                 )
                 .ConfigureAwait(false);
-            KeyRange? rest = Scan.After(query, read[0])?.Range;
+            KeyRange? rest = Scan.After(query, view.First)?.Range;
             KeyRange part = range with { End = rest?.Start ?? range.End };
             steps.Add(await RunAsync(selection with { Range = part }, ct).ConfigureAwait(false));
             return rest;

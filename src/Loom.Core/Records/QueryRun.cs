@@ -71,6 +71,12 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     private MapLayout<TKey, TValue> Map => selection.Map;
 
     /// <summary>
+    /// Whether the records of index entries are read separately. A transaction must do that, to protect each record and to
+    /// see its own writes. Any other query gets them with the entries, in one request.
+    /// </summary>
+    private bool FetchesRecords => selection.Index is not null && reader.Transaction is not null;
+
+    /// <summary>
     /// How many records to fetch together. A transaction protects each record that it has read, so it reads none in
     /// advance, unless that saves requests on a client.
     /// </summary>
@@ -78,7 +84,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     {
         get
         {
-            if (reader is { Transaction: not null, Store: ILoomLocalStore })
+            if (reader is { Store: ILoomLocalStore })
             {
                 return 1;
             }
@@ -140,7 +146,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     {
         while (next == pairs.Count && !TryEnterCorrected() && rest is { } query)
         {
-            Enter(query, (await Scan.StepAsync(reader, query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0]);
+            Enter(query, await Scan.StepAsync(reader, query, ReadConsistency.Local, ct).ConfigureAwait(false));
         }
 
         return next < pairs.Count;
@@ -152,15 +158,13 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         while (next < pairs.Count || await HasNextAsync(ct).ConfigureAwait(false))
         {
             ct.ThrowIfCancellationRequested();
-            if (selection.Index is not null && fetched.Count == 0)
+            if (FetchesRecords && fetched.Count == 0)
             {
                 await FetchAsync(ct).ConfigureAwait(false);
             }
 
             KeyValue pair = pairs[next++];
-            KeyValue stored = selection.Index is null
-                ? pair
-                : fetched.Dequeue() ?? throw IndexErrors.EntryWithoutRecord(Map.Indexes, selection.Index);
+            KeyValue stored = selection.Index is null ? pair : RecordOf(pair);
             if (Read(stored) is { } record)
             {
                 LastKey = pair.Key;
@@ -181,6 +185,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
     private async ValueTask<QueryRun<TKey, TValue>> OpenAsync(RangeQuery first, CancellationToken ct)
     {
+        first = first with { KeysOnly = FetchesRecords };
         try
         {
             reader = await GroupQuery
@@ -240,11 +245,18 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         byte[][] keys = new byte[Math.Min(pairs.Count - next, RecordsToFetch)][];
         for (int i = 0; i < keys.Length; i++)
         {
-            keys[i] = Map.Indexes.Keys.Record(MapKeys.IdInEntry(pairs[next + i].Key.Span, Map.Indexes.IdParts));
+            keys[i] = RecordKeyOf(pairs[next + i]);
         }
 
-        fetched = new(await reader.GetFirstAsync(keys, Revision, ct).ConfigureAwait(false));
+        fetched = new(await reader.GetManyAsync(keys, Revision, ct).ConfigureAwait(false));
     }
+
+    private byte[] RecordKeyOf(KeyValue entry) =>
+        Map.Indexes.Keys.Record(selection.Index!.Definition.Split(entry.Key).Id.Span);
+
+    /// <summary>Returns the record of the next index entry. Both were read at one revision, so it exists.</summary>
+    private KeyValue RecordOf(KeyValue entry) =>
+        FetchesRecords ? fetched.Dequeue()! : entry with { Key = RecordKeyOf(entry) };
 
     /// <summary>Deserializes a record. It returns null if the filter leaves the record out.</summary>
     /// <exception cref="LoomException">IndexNotBuilt, if the map's upgrade function changes the indexed value. The query

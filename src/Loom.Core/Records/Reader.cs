@@ -167,30 +167,5 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         return Array.ConvertAll(await RangesAsync(queries, ReadConsistency.Local, ct).ConfigureAwait(false), FirstOf);
     }
 
-    /// <summary>
-    /// Reads like <see cref="GetManyAsync"/>, but returns only the first keys, and at least one, if the values are too
-    /// large for one page of a <see cref="Scan"/>. A transaction reads them all.
-    /// </summary>
-    public async ValueTask<KeyValue?[]> GetFirstAsync(byte[][] keys, Revision at, CancellationToken ct)
-    {
-        if (Transaction is not null)
-        {
-            return await GetManyAsync(keys, at, ct).ConfigureAwait(false);
-        }
-
-        RangeQuery[] queries = Array.ConvertAll(keys, key => new RangeQuery(KeyRange.Single(key)) { Revision = at });
-        return Array.ConvertAll(
-            await RangeBatch.ReadFirstAsync(Store, queries, Scan.MaxStepBytes, ct).ConfigureAwait(false),
-            FirstOf
-        );
-    }
-
-    /// <summary>Returns whether a range has any key. The reader must have a transaction.</summary>
-    public async ValueTask<bool> HasAnyAsync(KeyRange range) =>
-        FirstOf(
-            await Transaction!.RangeAsync(Store, new(range) { Limit = 1, KeysOnly = true }, At).ConfigureAwait(false)
-        )
-            is not null;
-
     private static KeyValue? FirstOf(RangeResult read) => read.KeyValues is [{ } pair, ..] ? pair : null;
 }

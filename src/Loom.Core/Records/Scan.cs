@@ -25,7 +25,7 @@ internal static class Scan
         Model.StoreHistory history = reader.Store.History;
         for (RangeQuery? next = query; next is not null; )
         {
-            RangeResult step = (await StepAsync(reader, next, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];
+            RangeResult step = await StepAsync(reader, next, ReadConsistency.Local, ct).ConfigureAwait(false);
             history.ThrowIfEnded();
             foreach (KeyValue pair in step.KeyValues)
             {
@@ -54,13 +54,11 @@ internal static class Scan
         isDescending ? range with { End = key } : range with { Start = (byte[])[.. key.Span, 0] };
 
     /// <summary>
-    /// Reads one page of a range, and the queries in <paramref name="others"/> with it, all at one revision. If the
-    /// values are too large for a page, it retries with fewer keys.
+    /// Reads one page of a range. If the values are too large for a page, it retries with fewer keys.
     /// </summary>
-    public static async ValueTask<RangeResult[]> StepAsync(
+    public static async ValueTask<RangeResult> StepAsync(
         Reader reader,
         RangeQuery query,
-        RangeQuery[] others,
         ReadConsistency consistency,
         CancellationToken ct
     )
@@ -75,7 +73,7 @@ internal static class Scan
                     SkipsCount = true,
                     MaxBytes = keys == 1 ? 0 : MaxStepBytes,
                 };
-                return await reader.RangesAsync([step, .. others], consistency, ct).ConfigureAwait(false);
+                return await reader.RangeAsync(step, consistency, ct).ConfigureAwait(false);
             }
             catch (LoomException large) when (large.Code == LoomErrorCode.ResponseTooLarge && keys > 1)
             {

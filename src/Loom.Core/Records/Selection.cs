@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Records;
 
 /// <summary>What a query reads: a range of the records of a map, or of the entries of one of its indexes.</summary>
@@ -9,6 +11,8 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
     public Reader Reader { get; init; } = new(Writer.Store);
 
     public string Prefix => Index is null ? Map.RecordPrefix : $"{Map.Name}/i/{Index.Id}/";
+
+    public RangeSource Source => Index is null ? RangeSource.Keys : RangeSource.Index;
 
     public KeyRange Range { get; init; }
 
@@ -41,11 +45,10 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
     }
 
     /// <summary>
-    /// All keys that the query may read. For an index they include all records, because a record may change while its
+    /// All keys that the query may read. For an index they are all records, because a record may change while its
     /// entry stays the same.
     /// </summary>
-    private KeyRange[] Scope =>
-        Index is null ? [Range] : [Range, Map.Indexes.Keys.Records, Map.Indexes.Keys.IndexStates];
+    private KeyRange[] Scope => Index is null ? [Range] : [Map.Indexes.Keys.Records];
 
     /// <summary>Returns the range read for the first page of this query, which reads at most this many keys.</summary>
     public RangeQuery Query(int keys) =>
@@ -53,9 +56,7 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
         {
             Revision = At,
             Limit = keys,
-
-            // The key of an entry has the id of its record, so no entry is read from disk.
-            KeysOnly = Index is not null,
+            Source = Source,
             SortOrder = IsDescending ? SortOrder.Descend : SortOrder.None,
         };
 }

@@ -16,9 +16,6 @@ internal sealed class SteppedDelete(Action<long>? progress)
 {
     private const int MaxStepKeys = 1000;
 
-    // The map whose records were last deleted ahead of its indexes.
-    private MapKeys? emptied;
-
     /// <summary>The number of keys or records that the steps so far have deleted.</summary>
     public long Deleted { get; private set; }
 
@@ -27,27 +24,6 @@ internal sealed class SteppedDelete(Action<long>? progress)
 
     /// <summary>The revision of the last such step, or 0.</summary>
     public Revision LastRevision { get; private set; }
-
-    /// <summary>Deletes the entries that dropped indexes of a map have left (<see cref="MapKeys.Dropping"/>).</summary>
-    public static async Task FinishDropsAsync(ILoomKeys store, MapKeys map, CancellationToken ct)
-    {
-        while (true)
-        {
-            // The caller has just written or passed a barrier, so its replica knows the drop.
-            RangeResult states = await store
-                .RangeAsync(new RangeQuery(map.IndexStates) { KeysOnly = true }, ReadConsistency.Local, ct)
-                .ConfigureAwait(false);
-            KeyValue? mark = states.KeyValues.FirstOrDefault(pair =>
-                map.ReadState(pair.Key.Span).State == MapKeys.Dropping
-            );
-            if (mark is null)
-            {
-                return;
-            }
-
-            await store.DeleteAsync(KeyRange.Single(mark.Key), ct).ConfigureAwait(false);
-        }
-    }
 
     /// <summary>Deletes the keys of a range, and returns their number.</summary>
     public Task<long> DeleteKeysAsync(ILoomKeys store, KeyRange range, CancellationToken ct) =>
@@ -100,44 +76,18 @@ internal sealed class SteppedDelete(Action<long>? progress)
         }
     }
 
-    /// <summary>
-    /// Deletes the records of a map ahead of its indexes, although their keys come later. Otherwise a running application
-    /// would build the indexes again from those records, and its writes and this delete would fail meanwhile.
-    /// </summary>
-    private async Task EmptyAsync(ILoomKeys store, MapKeys map, KeyRange range, CancellationToken ct)
-    {
-        emptied = map;
-        KeyRange records = range.Contains(map.Records.End.Span) ? map.Records : map.Records with { End = range.End };
-        try
-        {
-            await RunStepsAsync(records, (rest, limit) => DeleteFirstKeysAsync(store, rest, limit, ct))
-                .ConfigureAwait(false);
-        }
-        catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code))
-        {
-            // The map has so many indexes that one record exceeds the budget. It goes once they are dropped.
-        }
-    }
-
     private async Task<KeyRange?> DeleteFirstKeysAsync(ILoomKeys store, KeyRange range, int limit, CancellationToken ct)
     {
         RangeQuery query = new(range) { KeysOnly = true, Limit = limit };
-        RangeResult[] read = await Scan.StepAsync(new(store.Unfenced), query, [], ReadConsistency.Linearizable, ct)
+        RangeResult read = await Scan.StepAsync(new(store.Unfenced), query, ReadConsistency.Linearizable, ct)
             .ConfigureAwait(false);
-        IReadOnlyList<KeyValue> page = read[0].KeyValues;
+        IReadOnlyList<KeyValue> page = read.KeyValues;
         if (page.Count == 0)
         {
             return null;
         }
 
-        MapKeys? indexed = FirstMapWithIndexes(page);
-        if (indexed is not null && range.Contains(indexed.Records.Start.Span) && emptied?.Records != indexed.Records)
-        {
-            await EmptyAsync(store, indexed, range, ct).ConfigureAwait(false);
-            return range;
-        }
-
-        KeyValue last = indexed is null ? page[^1] : LastOfMap(read[0], indexed);
+        KeyValue last = page[^1];
         KeyRange rest = Scan.Behind(range, last.Key, isDescending: false);
         DeleteResult result = await store.DeleteAsync(new KeyRange(page[0].Key, rest.Start), ct).ConfigureAwait(false);
         if (result.DeletedCount > 0)
@@ -147,38 +97,9 @@ internal sealed class SteppedDelete(Action<long>? progress)
         }
 
         Add(result.DeletedCount);
-        if (indexed is not null)
-        {
-            await FinishDropsAsync(store, indexed, ct).ConfigureAwait(false);
-        }
 
         // The deleted key is the start of the rest, because the key behind it may be too long to be one.
-        return read[0].HasMore || !ReferenceEquals(last, page[^1]) ? range with { Start = last.Key } : null;
-    }
-
-    /// <summary>
-    /// Returns the key with which a step ends that drops a map's indexes. If the page has all that is left of the map,
-    /// that goes in one write. Otherwise only the definitions go, and their entries follow them.
-    /// </summary>
-    private static KeyValue LastOfMap(RangeResult page, MapKeys map)
-    {
-        KeyRange whole = map.IndexStates with { End = map.Records.End };
-        bool isComplete = !page.HasMore || !whole.Contains(page.KeyValues[^1].Key.Span);
-        KeyRange step = isComplete ? whole : map.IndexStates;
-        return page.KeyValues.Last(pair => step.Contains(pair.Key.Span));
-    }
-
-    private static MapKeys? FirstMapWithIndexes(IReadOnlyList<KeyValue> page)
-    {
-        foreach (KeyValue pair in page)
-        {
-            if (MapKeys.PartOf(pair.Key.Span, out int nameLength) == MapPart.IndexState)
-            {
-                return new MapKeys(pair.Key[..nameLength]);
-            }
-        }
-
-        return null;
+        return read.HasMore ? range with { Start = last.Key } : null;
     }
 
     /// <summary>Wraps the error of a step, whose "nothing was applied" is not true of the whole delete.</summary>

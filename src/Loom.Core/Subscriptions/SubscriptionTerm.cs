@@ -83,9 +83,7 @@ internal sealed class SubscriptionTerm<
         RangeResult page;
         try
         {
-            page = (
-                await Scan.StepAsync(new Reader(map.Store), query, [], ReadConsistency.Local, ct).ConfigureAwait(false)
-            )[0];
+            page = await Scan.StepAsync(new Reader(map.Store), query, ReadConsistency.Local, ct).ConfigureAwait(false);
         }
         catch (LoomException error) when (error.Code == LoomErrorCode.Compacted)
         {

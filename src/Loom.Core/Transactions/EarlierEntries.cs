@@ -17,11 +17,11 @@ internal sealed class EarlierEntries(WrittenEntries written, KeyRange range)
 
     /// <summary>Returns the condition that the range has as many entries as those transactions should leave in it.</summary>
     public Compare CountCondition(long stored) =>
-        new(range, CompareTarget.Count, CompareOperator.Equal, stored - removed + added);
+        new(range, CompareTarget.Count, CompareOperator.Equal, stored - removed + added)
+        {
+            Source = written.Index is null ? RangeSource.Keys : RangeSource.Index,
+        };
 
     /// <summary>Returns whether the query takes those transactions into account when it reads these keys.</summary>
-    public bool Explains(KeyRange read) =>
-        range.Contains(read.Start.Span)
-        || read == range
-        || (written.Index is { } index && read == written.Keys.Unknown(index));
+    public bool Explains(KeyRange read) => range.Contains(read.Start.Span) || read == range;
 }

@@ -64,12 +64,11 @@ internal sealed class EarlierWrites
     /// <returns>The entries, or null if only the store can know them, or the group has no revision yet.</returns>
     public WrittenEntries? TryGetEntries(WrittenEntries none, long revision)
     {
-        // The states of the indexes, their entries and the records lie in this order.
-        KeyRange whole = new(none.Keys.IndexStates.Start, none.Keys.Records.End);
+        KeyRange records = none.Keys.Records;
         lock (gate)
         {
             bool isKnown =
-                revision != 0 && revision == Revision && !otherWrites.Exists(written => written.Overlaps(whole));
+                revision != 0 && revision == Revision && !otherWrites.Exists(written => written.Overlaps(records));
             return isKnown ? plainWrites.EntriesAfter(none, plainWrites.Count) : null;
         }
     }
@@ -95,7 +94,7 @@ internal sealed class EarlierWrites
     /// </summary>
     public bool Affects(KeyRange read)
     {
-        bool isPlainKey = read.IsSingle && MapKeys.PartOf(read.Start.Span, out _) != MapPart.Derived;
+        bool isPlainKey = read.IsSingle && MapKeys.PartOf(read.Start.Span, out _) != MapPart.Fill;
         return (isPlainKey ? writtenKeys.Contains(read) : writtenKeys.Any(Changes)) || writtenRanges.Exists(Changes);
 
         bool Changes(KeyRange written) => written.Overlaps(read) || MapKeys.MayDerive(written, read);
@@ -108,7 +107,7 @@ internal sealed class EarlierWrites
             switch (write)
             {
                 case PutOperation { KeepValue: false, Adds: false } put:
-                    Bytes += put.Value.Length + put.IndexedValues.Length;
+                    Bytes += put.Value.Length + put.RequiredIndexes.Length;
                     KeyRange key = KeyRange.Single(put.Key);
                     Note(key, PairOf(put), read.Contains(key));
                     NoteForIndexes(key, put);
@@ -145,14 +144,9 @@ internal sealed class EarlierWrites
 
     private void NoteForIndexes(KeyRange key, Operation write)
     {
-        MapPart part = MapKeys.PartOf(key.Start.Span, out _);
-        if (part == MapPart.Record)
+        if (MapKeys.PartOf(key.Start.Span, out _) == MapPart.Record)
         {
             plainWrites.Add(write);
-        }
-        else if (part != MapPart.None)
-        {
-            otherWrites.Add(key);
         }
     }
 

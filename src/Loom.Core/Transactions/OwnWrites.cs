@@ -104,7 +104,7 @@ internal static class OwnWrites
             PutOperation put => range.Contains(put.Key.Span),
             DeleteOperation { Range: var deleted } => !deleted.IsEmpty()
                 && (range.Contains(deleted.Start.Span) || deleted.Contains(range.Start.Span)),
-            RangeOperation or ConflictOperation => false,
+            RangeOperation or ConflictOperation or IndexOperation => false,
             _ => throw new ArgumentException($"unknown operation {operation.GetType().Name}", nameof(operation)),
         };
 }

@@ -30,10 +30,11 @@ internal sealed class ReadSet
 
     private readonly List<Compare> conditions = new(1);
 
-    // The mod revision of each key that was read, and the revision of the read for each range. It is allocated at the
-    // second read, because most transactions have only one.
+    // The mod revision of each key that was read. It is allocated at the second read,
+    // because most transactions have only one.
     private Dictionary<KeyRange, long>? known;
     private Dictionary<KeyRange, KeyValue>? kept;
+    private HashSet<(KeyRange, RangeSource)>? ranges;
     private HashSet<KeyRange>? leased;
     private List<KeyRange>? covering;
     private HashSet<Compare>? expected;
@@ -104,7 +105,14 @@ internal sealed class ReadSet
     /// <param name="pairs">The keys and values that the read has returned. A count returns none.</param>
     /// <param name="count">How many keys the range had.</param>
     /// <param name="revision">The revision of the read.</param>
-    public void Add(KeyRange range, IReadOnlyList<KeyValue> pairs, long count, long revision)
+    /// <param name="source">Whether the range is one of keys, or of the entries of an index.</param>
+    public void Add(
+        KeyRange range,
+        IReadOnlyList<KeyValue> pairs,
+        long count,
+        long revision,
+        RangeSource source = RangeSource.Keys
+    )
     {
         foreach (KeyValue pair in pairs.Each())
         {
@@ -121,16 +129,24 @@ internal sealed class ReadSet
         }
 
         KeyRange copy = new(range.Start.ToArray(), range.End.ToArray());
-        if (!range.IsEmpty() && Known().TryAdd(copy, revision))
+
+        // The table is built from the conditions, so it must exist before these do.
+        _ = Known();
+        ranges ??= [];
+        if (!range.IsEmpty() && ranges.Add((copy, source)))
         {
-            conditions.Add(new Compare(copy, CompareTarget.Mod, CompareOperator.Less, revision + 1));
+            conditions.Add(
+                new Compare(copy, CompareTarget.Mod, CompareOperator.Less, revision + 1) { Source = source }
+            );
             if (count > 0)
             {
-                conditions.Add(new Compare(copy, CompareTarget.Count, CompareOperator.Equal, count));
+                conditions.Add(
+                    new Compare(copy, CompareTarget.Count, CompareOperator.Equal, count) { Source = source }
+                );
             }
         }
 
-        foreach (KeyValue pair in pairs)
+        foreach (KeyValue pair in source == RangeSource.Keys ? pairs : [])
         {
             Known().TryAdd(KeyRange.Single(pair.Key.ToArray()), pair.ModRevision.Number);
         }

@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.Jobs;
 
 /// <summary>Lets a job be deleted or restarted although its descendants have more data than one write may delete.</summary>
@@ -47,7 +49,7 @@ internal static class JobTrees
             {
                 NestedOperation nested => TreesIn(nested.Transaction, conditions),
                 DeleteOperation delete when JobKeys.DescendantsIn(delete.Range) is { } tree => [(tree, conditions)],
-                PutOperation or DeleteOperation or RangeOperation or ConflictOperation => [],
+                PutOperation or DeleteOperation or RangeOperation or ConflictOperation or IndexOperation => [],
                 _ => throw new ArgumentOutOfRangeException(nameof(transaction)),
             }
         );

@@ -28,6 +28,7 @@ internal sealed class AppliedState
     private byte[] scratch = new byte[4096];
     private long compactRevision;
     private long eraseRevision;
+    private long addedEntryBytes;
     private AlarmTable alarms;
     private PublishedAuth auth;
 
@@ -45,6 +46,7 @@ internal sealed class AppliedState
         content = from.Content;
         Leases = from.Leases;
         eraseRevision = from.Header.State.EraseRevision;
+        addedEntryBytes = from.Header.State.AddedEntryBytes;
         Times = new RevisionTimes(from.Header.State.Times);
         Times.Compact(compactRevision);
         staged = new StagedView(from.Index, from.Records, Leases) { Import = from.Header.State.Import };
@@ -85,6 +87,8 @@ internal sealed class AppliedState
                 Import = staged.Import,
                 Times = Times.ToArray(),
                 EraseRevision = eraseRevision,
+                Catalog = Generation.Index.Secondary.Installed,
+                AddedEntryBytes = addedEntryBytes,
             }
         );
 
@@ -152,6 +156,7 @@ internal sealed class AppliedState
             Generation.PublishCompaction(compactRevision);
         }
 
+        Generation.AddedEntryBytes = addedEntryBytes;
         Generation.EraseRevision = eraseRevision;
         Generation.Import = staged.Import;
     }
@@ -159,6 +164,7 @@ internal sealed class AppliedState
     private Decision Decide(in CommittedEntry entry, Command? command)
     {
         Begin(entry);
+        staged.Date = command?.Date ?? 0;
         if (command is null)
         {
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
@@ -190,7 +196,7 @@ internal sealed class AppliedState
     private void Begin(in CommittedEntry entry)
     {
         staged.Begin(Revision, compactRevision, alarms, auth.State, entry.ClusterTime, entry.Term, entry.Index);
-        staged.StateBytes = WorkBudget.StateBytes(content.Sums.Records, content.Sums.Bytes);
+        staged.StateBytes = WorkBudget.StateBytes(content.Sums.Records, content.Sums.Bytes) + addedEntryBytes;
     }
 
     private void Install()
@@ -222,10 +228,12 @@ internal sealed class AppliedState
         }
 
         Revision = batch.Revision;
+        Install(batch.Indexes);
         if (batch.CompactTo is { } revision)
         {
             compactRevision = revision;
             content.Compact(revision);
+            Generation.Index.OldTails.Compact(revision);
             Times.Compact(revision);
         }
 
@@ -247,6 +255,26 @@ internal sealed class AppliedState
         if (batch.Auth is { } changed)
         {
             auth = new PublishedAuth(changed, Revision);
+        }
+    }
+
+    private void Install(IndexChanges changes)
+    {
+        // An entry that moves from a fill key to its record ends and begins again, in this order.
+        foreach (EntryChange entry in changes.Ended)
+        {
+            entry.Index.Entries!.End(entry.Value.Span, entry.Id.Span, Revision);
+        }
+
+        foreach (EntryChange entry in changes.Added)
+        {
+            entry.Index.Entries!.Add(entry.Value.Span, entry.Id.Span, new(Revision));
+            addedEntryBytes += entry.Bytes;
+        }
+
+        if (changes.Catalog is { } catalog)
+        {
+            Generation.Index.Secondary.Install(catalog, changes.Dropped);
         }
     }
 
@@ -272,7 +300,6 @@ internal sealed class AppliedState
     private bool Install(in Change change, in RecordMark mark)
     {
         KeyIndex keys = Generation.Index;
-        staged.Indexes.NoteChange(change.Key.Span);
         bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
         content.Add(change.At, change.IsTombstone, mark, replaces ? old : null);
         if (change.IsTombstone && staged.Batch.SetsImport)
@@ -288,6 +315,7 @@ internal sealed class AppliedState
             keys.Put(change.Key.Span, change.At, change.Create, change.Version, mark);
         }
 
+        keys.SetTail(change.Key.Span, change.Tail);
         return replaces && old.Mark.HasLease;
     }
 }

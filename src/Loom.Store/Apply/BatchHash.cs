@@ -43,6 +43,11 @@ internal sealed class BatchHash
             rest.Bytes(auth.Encode());
         }
 
+        if (batch.Indexes.Catalog is not null)
+        {
+            CatalogCodec.Write(rest, [.. batch.Indexes.Changed]);
+        }
+
         batch.Import?.Encode(rest);
         foreach (ref readonly LeaseChange change in batch.Leases)
         {

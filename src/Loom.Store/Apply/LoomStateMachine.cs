@@ -34,6 +34,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private Func<bool>? hasState;
     private volatile StoreHistory history = new();
     private volatile string? historyEndsFor;
+    private Catalog signalled = Catalog.Empty;
     private int installing;
     private int closed;
 
@@ -122,6 +123,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     /// <summary>The work of the last command, as its meter has counted it. Read it between two batches.</summary>
     public long LastWork => applied.Batch.Meter.Used;
+
+    /// <summary>Is called on the applier's thread after a batch has changed the catalog. It must only signal.</summary>
+    public Action? CatalogChanged { get; set; }
 
     public TurnQueue Turns { get; } = new();
 
@@ -473,6 +477,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private void Hold(AppliedState next)
     {
         Volatile.Write(ref applied, next);
+        signalled = Catalog.Empty;
         Turns.Clear();
         Trimming.Replace(Current);
         Waiters.Release(Revision);
@@ -483,6 +488,12 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     {
         long compacted = Current.CompactRevision;
         applied.Publish();
+        if (Index.Secondary.Published != signalled)
+        {
+            signalled = Index.Secondary.Published;
+            CatalogChanged?.Invoke();
+        }
+
         if (Current.CompactRevision != compacted)
         {
             Trimming.Begin(Current.CompactRevision);

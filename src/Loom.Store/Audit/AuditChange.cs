@@ -35,7 +35,8 @@ internal readonly record struct AuditChange(
         }
 
         bool changes =
-            !batch.Span.IsEmpty
+            !batch.Requested.IsEmpty
+            || (batch.Indexes.Catalog is not null && IndexChangeOf(command) is not null)
             || !batch.Leases.IsEmpty
             || batch.Tokens.Count > 0
             || batch.SetsImport
@@ -90,6 +91,15 @@ internal readonly record struct AuditChange(
         );
     }
 
+    /// <summary>Returns the name of the operation if a command defines or drops indexes, or else null.</summary>
+    private static string? IndexChangeOf(Command command) =>
+        (command as TransactionCommand)?.Transaction.Success switch
+        {
+            [IndexOperation { Action: IndexAction.Define }, ..] => "index-define",
+            [IndexOperation { Action: IndexAction.Drop }, ..] => "index-drop",
+            _ => null,
+        };
+
     private static IEnumerable<(string, string)> Settings(Configuration cluster) =>
         from setting in SharedSetting.All
         let value = cluster.Setting(setting.Name)
@@ -101,6 +111,19 @@ internal readonly record struct AuditChange(
         {
             PutCommand => ("put", []),
             DeleteCommand => ("delete", []),
+            TransactionCommand { Transaction.Success: var all } when IndexChangeOf(command) is { } name => (
+                name,
+                [
+                    (
+                        "indexes",
+                        string.Join(
+                            ',',
+                            all.Cast<IndexOperation>()
+                                .Select(one => $"{PrintableKey.Escape(one.Map)}/{PrintableKey.Escape(one.Index)}")
+                        )
+                    ),
+                ]
+            ),
             TransactionCommand => ("txn", []),
             CompactCommand compact => (compact.Erases ? "erase" : "compact", [("revision", Number(compact.Revision))]),
             LeaseGrantCommand grant => ("lease-grant", [Leases(batch), ("seconds", Number(grant.Seconds))]),

@@ -127,7 +127,7 @@ internal static class CommandWriter
     }
 
     private static bool ReadsValues(Operation operation) =>
-        operation is PutOperation { ReadsRecord: true }
+        operation is PutOperation { ReadsRecord: true } or IndexOperation { Action: IndexAction.Build }
         || (operation is NestedOperation nested && ReadsValues(nested.Transaction));
 
     /// <summary>

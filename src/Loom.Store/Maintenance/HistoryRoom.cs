@@ -62,6 +62,9 @@ internal sealed class HistoryRoom(
     /// </summary>
     private const double KeyCapacityShareOfMemory = 0.55;
 
+    /// <summary>The share of the process's memory that a start may need for the indexed values of old versions.</summary>
+    private const double OldTailShareOfMemory = 0.15;
+
     /// <summary>The share of the process's memory that the budget of one write may be at most.</summary>
     private const double WriteShareOfMemory = 0.125;
 
@@ -133,7 +136,10 @@ internal sealed class HistoryRoom(
             }
 
             long affordable = Math.Max(WorkBudget.MinBytes, (long)(WriteShareOfMemory * MemoryBytes));
-            return new(Math.Min(settings.WriteBudgetBytes, affordable), state.StateBytes + Math.Max(0, room));
+            return new(
+                Math.Min(settings.WriteBudgetBytes, affordable),
+                state.StateBytes + state.AddedEntryBytes + Math.Max(0, room)
+            );
         }
     }
 
@@ -201,9 +207,10 @@ internal sealed class HistoryRoom(
     {
         StateGeneration state = machine.Current;
 
-        // Deleted keys leave the memory only with their history. The last compaction must have had its effect first.
-        bool hasDeletedKeys = state.Index.KeyCount > state.Index.LiveKeys;
-        if (FreeKeyBytes <= 0 && hasDeletedKeys && machine.Trimming.Done >= state.CompactRevision)
+        // Deleted keys and entries leave the memory only with their history. The last compaction must have had its effect.
+        bool mayFreeKeys = state.Index.KeyCount > state.Index.LiveKeys || state.Index.OldTails.Bytes > 0;
+        bool needsKeyRoom = FreeKeyBytes <= 0 && mayFreeKeys && machine.Trimming.Done >= state.CompactRevision;
+        if (needsKeyRoom || state.Index.OldTails.Bytes > OldTailShareOfMemory * MemoryBytes)
         {
             return RevisionThatDrops(0, (state.HistoryVersions + 3) / 4);
         }

@@ -47,6 +47,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly TokenTask tokens;
     private readonly OfferTask offers;
     private readonly Erasure erasure;
+    private readonly IndexBuilds builds;
+    private readonly IndexUse indexUse;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource closing = new();
 
@@ -74,6 +76,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// <param name="options">The member's options, such as the quota, the minimum free disk space and the retention of
     /// history.</param>
     /// <param name="propose">Proposes a command, and bypasses the checks for which this loop supplies the data.</param>
+    /// <param name="write">Proposes a command with all checks of a caller's write.</param>
     /// <param name="subscriptions">Returns the subscriptions, which may keep history from being compacted.</param>
     /// <param name="freeBytes">Returns the free bytes of the data directory's file system. It is null if the replica
     /// has no disk.</param>
@@ -87,6 +90,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         LoomStateMachine machine,
         LoomOptions options,
         Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
+        Func<Command, CancellationToken, ValueTask<ProposalResult>> write,
         Func<IReadOnlyList<SubscriptionReport>> subscriptions,
         Func<long>? freeBytes,
         Func<long> date,
@@ -113,6 +117,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         erasure = new Erasure(node, machine, log);
         Notes = new AuditNotes(node, propose, time, dropped);
         ending = closing.Token;
+        indexUse = new IndexUse(machine, propose, dropped);
+        builds = new IndexBuilds(node, machine, write, log, ending);
 
         // Even an idle member must check the tokens six times within their TTL.
         long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);
@@ -148,7 +154,11 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
 
     /// <summary>Starts the loop. Its first check runs at once, and may already propose a command.</summary>
-    public void Start() => looking = TickAsync(ending);
+    public void Start()
+    {
+        machine.CatalogChanged = builds.Wake;
+        looking = TickAsync(ending);
+    }
 
     /// <summary>Returns whether a put that adds this many bytes fits into the quota. Any thread may call it.</summary>
     public bool FitsQuota(long cost) => history.Fits(cost);
@@ -211,6 +221,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 history.UnderWay,
                 leases.UnderWay,
                 tokens.UnderWay,
+                builds.UnderWay,
+                indexUse.UnderWay,
                 Notes.UnderWay,
                 last
             )
@@ -282,6 +294,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         CheckSpace(now, raft, state, leads, stop);
         leases.Tick(now, raft, leads, stop);
         leaseWarning.Tick(now, state);
+        builds.Wake();
+        indexUse.Tick(now, date(), leads, stop);
         if (
             leads
             && raft.StatesDifferAt > 0

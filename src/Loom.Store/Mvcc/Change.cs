@@ -11,6 +11,9 @@ internal readonly record struct Change(
     long Lease
 )
 {
+    /// <summary>The indexed values of the version (<see cref="TailValue"/>), or none.</summary>
+    public byte[]? Tail { get; init; }
+
     public KeyValue ToPair() =>
         new(Key, Value, new Revision(Create), new Revision(At.Main), Version, new LeaseId(Lease));
 

@@ -42,7 +42,10 @@ internal sealed class Compaction(KeyIndex index, IRecordStore records, long trim
         // At the end of a round, all keys are trimmed at least to the revision with which the round started.
         round = isInRound ? round : newest;
         removed.Clear();
-        isInRound = !index.Compact(newest, budget, removed);
+
+        // Each round starts with the index entries. They are trimmed only to its own revision, so that the keys get their
+        // turn although compactions keep coming.
+        isInRound = !index.Secondary.Trim(round, budget) || !index.Compact(newest, budget, removed);
         foreach (RecordKey key in removed)
         {
             records.Remove(key);

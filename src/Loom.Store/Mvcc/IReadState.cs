@@ -20,6 +20,9 @@ internal interface IReadState
     /// </summary>
     WorkMeter? Meter { get; }
 
+    /// <summary>The secondary indexes. A published catalog may be newer than <see cref="Revision"/>, but never older.</summary>
+    Catalog Catalog { get; }
+
     /// <summary>
     /// Finds the newest version of a live key. It reads the record only if the index does not know the version's
     /// numbers.

@@ -55,16 +55,16 @@ internal sealed partial class KeyIndex
     public long LiveKeys => Volatile.Read(ref root).Live;
 
     /// <summary>
-    /// The bytes of the large arrays (slabs) that hold the keys and their versions, including free blocks. The tree's
+    /// The bytes of the large arrays (slabs) that hold keys, versions, tails and index entries, including free blocks. The tree's
     /// nodes and the hash table are not counted.
     /// </summary>
-    public long SlabBytes => entries.Bytes + histories.Bytes;
+    public long SlabBytes => entries.Bytes + histories.Bytes + tails.Bytes + Secondary.Bytes;
 
-    /// <summary>The bytes that the keys take now, including deleted keys that are not trimmed yet.</summary>
-    public long KeyBytes => entries.UsedBytes;
+    /// <summary>The bytes that keys, tails and index entries take now, including those that are not trimmed yet.</summary>
+    public long KeyBytes => entries.UsedBytes + tails.UsedBytes + Secondary.Bytes;
 
     /// <summary>The bytes of all blocks for keys. A free block is reused only for a key of about the same length.</summary>
-    public long KeyCapacityBytes => entries.Bytes;
+    public long KeyCapacityBytes => entries.Bytes + tails.Bytes + Secondary.Bytes;
 
     /// <summary>The number of keys, including deleted keys that are not trimmed yet.</summary>
     public long KeyCount => entries.UsedBlocks;

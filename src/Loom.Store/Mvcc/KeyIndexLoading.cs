@@ -56,6 +56,15 @@ internal sealed partial class KeyIndex
             return entry;
         }
 
+        /// <summary>The newest tails of the new index, which the caller fills.</summary>
+        public TailSlab Tails => index.tails;
+
+        /// <summary>The secondary indexes of the new index, which the caller fills.</summary>
+        public SecondaryIndexes Secondary => index.Secondary;
+
+        /// <inheritdoc cref="EntrySlab.TailOf"/>
+        public ref int TailOf(int entry) => ref index.entries.TailOf(entry);
+
         public ReadOnlySpan<byte> KeyOf(int entry) => index.entries.KeyOf(entry);
 
         /// <summary>

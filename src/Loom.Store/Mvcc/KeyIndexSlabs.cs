@@ -48,37 +48,12 @@ internal struct KeyState
 /// Stores the entry of each key: its state, directly followed by the key's bytes, so that both arrive from memory
 /// together. An entry keeps its number while its key is in the index, and its state changes in place.
 /// </summary>
-/// <remarks>
-/// A number consists of the chunk (17 bits) and the offset in words of eight bytes (15 bits). So all entries together
-/// take 32 GiB at most. Blocks are rounded up to a few sizes, and reused for the same size. An entry that is larger
-/// than a chunk gets its own.
-/// </remarks>
-internal sealed class EntrySlab
+internal sealed class EntrySlab : Slab
 {
     /// <summary>The value that stands for "no key" where the number of a key in the index is expected.</summary>
     public const int None = -1;
 
-    private const int OffsetBits = 15;
-    private const int WordBytes = 8;
-    private const int ChunkBytes = WordBytes << OffsetBits;
-    private const int MaxChunks = 1 << (32 - OffsetBits);
-    private const int HeaderBytes = 60;
-    private const int SmallestBlockBytes = 64;
-
-    private readonly Stack<int>?[] free = new Stack<int>?[160];
-    private readonly Stack<int> freeChunks = new();
-    private byte[][] chunks = [];
-    private int chunkCount;
-    private int open = -1;
-    private int openUsed = ChunkBytes;
-
-    public long Bytes { get; private set; }
-
-    /// <summary>The bytes of the blocks that hold a key now.</summary>
-    public long UsedBytes { get; private set; }
-
-    /// <summary>The number of blocks that hold a key now.</summary>
-    public long UsedBlocks { get; private set; }
+    private const int HeaderBytes = 64;
 
     /// <summary>
     /// A reference to the versions of the key with the number <paramref name="entry"/>, for the writer. Once readers
@@ -90,6 +65,9 @@ internal sealed class EntrySlab
     /// Returns a reference to the <see cref="KeyNode.Stamp"/> of the leaf that holds a key. Only the writer uses it.
     /// </summary>
     public ref int LeafStampOf(int entry) => ref HeaderOf(entry).LeafStamp;
+
+    /// <summary>Returns a reference to the block of a key's newest tail in the <see cref="TailSlab"/>, for the writer.</summary>
+    public ref int TailOf(int entry) => ref HeaderOf(entry).Tail;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> KeyOf(int entry) => BytesBehind(ref HeaderOf(entry));
@@ -128,41 +106,27 @@ internal sealed class EntrySlab
     {
         ref byte start = ref Unsafe.As<Header, byte>(ref HeaderOf(entry));
         Prefetch.Line(in start);
-        Prefetch.Line(in Unsafe.Add(ref start, SmallestBlockBytes - 1));
+        Prefetch.Line(in Unsafe.Add(ref start, HeaderBytes));
     }
 
     public int Add(ReadOnlySpan<byte> key, in KeyState state)
     {
-        int size = BlockSize(key.Length);
-        int entry = Allocate(size);
-        UsedBytes += size;
-        UsedBlocks++;
+        int entry = Allocate(BlockSize(key.Length));
         ref Header header = ref HeaderOf(entry);
-        header = new() { KeyBytes = key.Length, State = state };
+        header = new()
+        {
+            KeyBytes = key.Length,
+            State = state,
+            Tail = TailSlab.None,
+        };
         key.CopyTo(BytesBehind(ref header));
         return entry;
     }
 
-    public void Free(int entry)
-    {
-        int size = BlockSize(HeaderOf(entry).KeyBytes);
-        UsedBytes -= size;
-        UsedBlocks--;
-        if (size > ChunkBytes)
-        {
-            Bytes -= size;
-            chunks[entry >>> OffsetBits] = [];
-            freeChunks.Push(entry >>> OffsetBits);
-        }
-        else
-        {
-            (free[SizeClass(size)] ??= new()).Push(entry);
-        }
-    }
+    public void Free(int entry) => Release(entry, BlockSize(HeaderOf(entry).KeyBytes));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private ref Header HeaderOf(int entry) =>
-        ref Unsafe.As<byte, Header>(ref chunks[entry >>> OffsetBits][(entry & ((1 << OffsetBits) - 1)) * WordBytes]);
+    private ref Header HeaderOf(int entry) => ref Unsafe.As<byte, Header>(ref StartOf(entry));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Span<byte> BytesBehind(ref Header header) =>
@@ -193,64 +157,7 @@ internal sealed class EntrySlab
         return state;
     }
 
-    private int Allocate(int size)
-    {
-        if (size > ChunkBytes)
-        {
-            return AddChunk(size) << OffsetBits;
-        }
-
-        if (free[SizeClass(size)] is { } blocks && blocks.TryPop(out int entry))
-        {
-            return entry;
-        }
-
-        if (openUsed + size > ChunkBytes)
-        {
-            open = AddChunk(ChunkBytes);
-            openUsed = 0;
-        }
-
-        entry = (open << OffsetBits) | (openUsed / WordBytes);
-        openUsed += size;
-        return entry;
-    }
-
-    private int AddChunk(int size)
-    {
-        if (!freeChunks.TryPop(out int chunk))
-        {
-            chunk =
-                chunkCount < MaxChunks
-                    ? chunkCount++
-                    : throw new InsufficientMemoryException("The index of keys has reached its limit of 32 GiB.");
-            if (chunk == chunks.Length)
-            {
-                // This makes a new table, and leaves the old one unchanged for readers that still hold it.
-                Array.Resize(ref chunks, Math.Max(16, chunks.Length * 2));
-            }
-        }
-
-        chunks[chunk] = new byte[size];
-        Bytes += size;
-        return chunk;
-    }
-
-    private static int BlockSize(int keyBytes) =>
-        (HeaderBytes + Math.Max(1, keyBytes)) switch
-        {
-            <= 512 and int bytes => (bytes + WordBytes - 1) & -WordBytes,
-            <= 4096 and int bytes => (bytes + 63) & -64,
-            int bytes => (int)BitOperations.RoundUpToPowerOf2((uint)bytes),
-        };
-
-    private static int SizeClass(int size) =>
-        size switch
-        {
-            <= 512 => size >> 3,
-            <= 4096 => 64 + (size >> 6),
-            _ => 128 + BitOperations.Log2((uint)size),
-        };
+    private static int BlockSize(int keyBytes) => RoundUp(HeaderBytes + Math.Max(1, keyBytes));
 
     [StructLayout(LayoutKind.Sequential, Pack = 4, Size = HeaderBytes)]
     private struct Header
@@ -259,6 +166,7 @@ internal sealed class EntrySlab
         public int KeyBytes;
         public KeyState State;
         public int LeafStamp;
+        public int Tail;
     }
 }
 

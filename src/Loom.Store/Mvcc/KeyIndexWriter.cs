@@ -129,6 +129,7 @@ internal sealed partial class KeyIndex
     /// <summary>Makes all that was added so far visible to readers. Only the writer calls it.</summary>
     public void Publish()
     {
+        Secondary.Publish();
         if (changed)
         {
             Volatile.Write(ref root, new(top, building, newest.Main));

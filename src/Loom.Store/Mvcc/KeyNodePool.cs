@@ -7,7 +7,7 @@ namespace Loom.Store.Mvcc;
 /// </summary>
 /// <param name="limit">The max number of nodes in the pool. Further ones are left to the garbage collector.</param>
 internal sealed class KeyNodePool<TNode>(int limit)
-    where TNode : KeyNode
+    where TNode : class
 {
     private readonly Queue<(long Generation, TNode Node)> retired = new();
     private readonly Stack<TNode> free = new();

@@ -14,21 +14,8 @@ internal static class RangeConflicts
     {
         long bytes = WorkMeter.KeyBytes + LengthOf(written) + LengthOf(read);
         meter.Charge(bytes);
-        if (written.Overlaps(read))
-        {
-            return true;
-        }
-
-        if (!written.IsSingle && !read.IsSingle)
-        {
-            // The ranges are compared once more for each slash, because the name of a map may end there.
-            meter.Charge(bytes * (SlashesOf(written) + SlashesOf(read)));
-        }
-
-        return MapKeys.MayDerive(written, read);
+        return written.Overlaps(read) || MapKeys.MayDerive(written, read);
     }
 
     private static int LengthOf(KeyRange range) => range.Start.Length + range.End.Length;
-
-    private static int SlashesOf(KeyRange range) => range.Start.Span.Count((byte)'/') + range.End.Span.Count((byte)'/');
 }

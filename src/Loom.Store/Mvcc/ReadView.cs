@@ -23,6 +23,8 @@ internal readonly struct ReadView(
 
     public WorkMeter? Meter => meter;
 
+    public Catalog Catalog => index.Secondary.Published;
+
     public bool TryGetHead(ReadOnlyMemory<byte> key, out KeyHead head)
     {
         if (!index.TryFindHead(key.Span, revision, out head))

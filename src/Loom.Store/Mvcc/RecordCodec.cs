@@ -8,8 +8,8 @@ namespace Loom.Store.Mvcc;
 /// </summary>
 /// <remarks>
 /// <code>
-/// offset 0     1        9         17      25           29   29 + key length
-///        flags create   version   lease   key length   key  value …
+/// offset 0     1        9         17      25           27            29
+///        flags create   version   lease   key length   tail length   key, tail, value
 /// </code>
 /// <para>The flags are 0x10 for this layout, plus 1 for a tombstone, which has only its key. The mod revision is not
 /// stored, because it is the position under which the record is kept.</para>
@@ -33,16 +33,17 @@ internal static class RecordCodec
 
     private const byte Tombstone = 0x01;
 
-    public static int Size(in Change change) => HeaderBytes + change.Key.Length + change.Value.Length;
+    public static int Size(in Change change) =>
+        HeaderBytes + change.Key.Length + (change.Tail?.Length ?? 0) + change.Value.Length;
 
     public static void Write(in Change change, Span<byte> record)
     {
         WriteHeader(
             Layout,
-            new(change.Key.Span, change.IsTombstone, change.Create, change.Version, change.Lease),
+            new(change.Key.Span, change.IsTombstone, change.Create, change.Version, change.Lease, change.Tail),
             record
         );
-        change.Value.Span.CopyTo(record[(HeaderBytes + change.Key.Length)..]);
+        change.Value.Span.CopyTo(record[ValueAt(record)..]);
     }
 
     /// <summary>Writes the part of a record that comes before the value.</summary>
@@ -52,8 +53,10 @@ internal static class RecordCodec
         BinaryPrimitives.WriteInt64LittleEndian(record[1..], header.Create);
         BinaryPrimitives.WriteInt64LittleEndian(record[9..], header.Version);
         BinaryPrimitives.WriteInt64LittleEndian(record[17..], header.Lease);
-        BinaryPrimitives.WriteInt32LittleEndian(record[25..], header.Key.Length);
+        BinaryPrimitives.WriteUInt16LittleEndian(record[25..], checked((ushort)header.Key.Length));
+        BinaryPrimitives.WriteUInt16LittleEndian(record[27..], checked((ushort)header.Tail.Length));
         header.Key.CopyTo(record[HeaderBytes..]);
+        header.Tail.CopyTo(record[(HeaderBytes + header.Key.Length)..]);
     }
 
     public static byte LayoutOf(ReadOnlySpan<byte> record) => (byte)(record[0] & ~Tombstone);
@@ -70,20 +73,26 @@ internal static class RecordCodec
 
     public static bool IsTombstone(ReadOnlySpan<byte> record) => (record[0] & Tombstone) != 0;
 
-    public static ReadOnlySpan<byte> Key(ReadOnlySpan<byte> record) =>
-        record.Slice(HeaderBytes, BinaryPrimitives.ReadInt32LittleEndian(record[25..]));
+    public static ReadOnlySpan<byte> Key(ReadOnlySpan<byte> record) => record.Slice(HeaderBytes, KeyLength(record));
+
+    /// <summary>Returns the offset of a record's value, which follows its key and its tail (<see cref="TailValue"/>).</summary>
+    public static int ValueAt(ReadOnlySpan<byte> record) =>
+        HeaderBytes + KeyLength(record) + BinaryPrimitives.ReadUInt16LittleEndian(record[27..]);
+
+    private static int KeyLength(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadUInt16LittleEndian(record[25..]);
 
     /// <summary>Decodes the part of a record that the index needs, which is all but the value.</summary>
     public static RecordHeader ReadHeader(RecordKey at, ReadOnlySpan<byte> record)
     {
         byte layout = record.Length > 0 && LayoutOf(record) is Head or Piece or Stub ? LayoutOf(record) : Layout;
-        int keyLength = CheckLayout(at, record, layout);
+        int valueAt = CheckLayout(at, record, layout);
         return new RecordHeader(
-            record.Slice(HeaderBytes, keyLength),
+            Key(record),
             IsTombstone(record),
             BinaryPrimitives.ReadInt64LittleEndian(record[1..]),
             BinaryPrimitives.ReadInt64LittleEndian(record[9..]),
-            BinaryPrimitives.ReadInt64LittleEndian(record[17..])
+            BinaryPrimitives.ReadInt64LittleEndian(record[17..]),
+            record[(HeaderBytes + KeyLength(record))..valueAt]
         );
     }
 
@@ -94,10 +103,10 @@ internal static class RecordCodec
     public static KeyValue Read(RecordKey at, ReadOnlyMemory<byte> record)
     {
         ReadOnlySpan<byte> span = record.Span;
-        int keyLength = CheckLayout(at, span);
+        int valueAt = CheckLayout(at, span);
         return new KeyValue(
-            record.Slice(HeaderBytes, keyLength),
-            record[(HeaderBytes + keyLength)..],
+            record.Slice(HeaderBytes, KeyLength(span)),
+            record[valueAt..],
             new Revision(BinaryPrimitives.ReadInt64LittleEndian(span[1..])),
             new Revision(at.Main),
             BinaryPrimitives.ReadInt64LittleEndian(span[9..]),
@@ -107,11 +116,11 @@ internal static class RecordCodec
 
     /// <summary>Returns the value, as a slice of <paramref name="record"/>.</summary>
     public static ReadOnlySpan<byte> Value(RecordKey at, ReadOnlySpan<byte> record) =>
-        record[(HeaderBytes + CheckLayout(at, record))..];
+        record[CheckLayout(at, record)..];
 
     /// <summary>
     /// Throws unless a record's first byte names the expected kind of record, and its key fits into it. Returns the
-    /// length of the key.
+    /// offset of the value.
     /// </summary>
     private static int CheckLayout(RecordKey at, ReadOnlySpan<byte> record, byte layout = Layout)
     {
@@ -122,10 +131,10 @@ internal static class RecordCodec
                 : Malformed(at, "has an unknown layout");
         }
 
-        int keyLength = BinaryPrimitives.ReadInt32LittleEndian(record[25..]);
-        return (uint)keyLength <= (uint)(record.Length - HeaderBytes)
-            ? keyLength
-            : throw Malformed(at, $"has a key of {keyLength} bytes in {record.Length}");
+        int valueAt = ValueAt(record);
+        return valueAt <= record.Length
+            ? valueAt
+            : throw Malformed(at, $"has a key and tail of {valueAt - HeaderBytes} bytes in {record.Length}");
     }
 
     /// <summary>
@@ -145,7 +154,8 @@ internal readonly ref struct RecordHeader(
     bool isTombstone,
     long create,
     long version,
-    long lease
+    long lease,
+    ReadOnlySpan<byte> tail = default
 )
 {
     public readonly ReadOnlySpan<byte> Key = key;
@@ -153,4 +163,8 @@ internal readonly ref struct RecordHeader(
     public readonly long Create = create;
     public readonly long Version = version;
     public readonly long Lease = lease;
+    public readonly ReadOnlySpan<byte> Tail = tail;
+
+    /// <summary>The size of the encoded record without its value.</summary>
+    public int Bytes => RecordCodec.HeaderBytes + Key.Length + Tail.Length;
 }

@@ -8,7 +8,7 @@ namespace Loom.Store.Mvcc;
 /// same on members that store the record differently.</para>
 /// <code>
 /// head      at main.sub                 layout 0x12 │ the rest as in a stub (RecordStub)
-/// piece i   at main.-(1 + 16 sub + i)   layout 0x14 │ create, version, lease, key │ up to 1 MiB of the value
+/// piece i   at main.-(1 + 16 sub + i)   layout 0x14 │ create, version, lease, key, tail │ up to 1 MiB of the value
 /// </code>
 /// <para>Each piece repeats the key, because the store needs it to ask whether the record is still needed.</para>
 /// </remarks>
@@ -55,7 +55,7 @@ internal static class RecordPieces
     {
         RecordHeader header = RecordCodec.ReadHeader(at, record);
         RecordMark mark = MarkOf(at, record);
-        int valueAt = RecordCodec.HeaderBytes + header.Key.Length;
+        int valueAt = header.Bytes;
         for (int i = 0, from = valueAt; from < mark.Bytes; i++, from += PieceBytes)
         {
             int length = Math.Min(PieceBytes, mark.Bytes - from);
@@ -93,7 +93,7 @@ internal static class RecordPieces
     )
     {
         record = default;
-        int valueAt = head.Length - RecordStub.TailBytes;
+        int valueAt = head.Length - RecordStub.TrailerBytes;
         byte[] whole = GC.AllocateUninitializedArray<byte>(valueAt + RecordStub.ValueBytes(head));
         head[..valueAt].CopyTo(whole);
         whole[0] = RecordCodec.Layout;

@@ -11,7 +11,7 @@ namespace Loom.Store.Mvcc;
 /// <para>A stub counts in the sums of the state as its record did, and can verify a copy that turns up later. The head
 /// of a record in pieces has the same form (<see cref="RecordPieces"/>).</para>
 /// <code>
-/// layout 0x18 │ create, version, lease, key │ i32 bytes of the value │ u64 hash of the record, or 0 if unknown
+/// layout 0x18 │ create, version, lease, key, tail │ i32 bytes of the value │ u64 hash of the record, or 0 if unknown
 /// </code>
 /// </remarks>
 internal static class RecordStub
@@ -20,26 +20,27 @@ internal static class RecordStub
     /// The bytes at the end of a stub, which replaces a record whose value is lost. They hold a length and a hash in
     /// place of the value.
     /// </summary>
-    public const int TailBytes = sizeof(int) + sizeof(ulong);
+    public const int TrailerBytes = sizeof(int) + sizeof(ulong);
 
     public static bool Is(ReadOnlySpan<byte> stored) => HasForm(stored, RecordCodec.Stub);
 
     public static bool HasForm(ReadOnlySpan<byte> stored, byte layout) =>
-        stored.Length >= RecordCodec.HeaderBytes + TailBytes
+        stored.Length >= RecordCodec.HeaderBytes + TrailerBytes
         && RecordCodec.LayoutOf(stored) == layout
-        && stored.Length == RecordCodec.HeaderBytes + BinaryPrimitives.ReadInt32LittleEndian(stored[25..]) + TailBytes;
+        && stored.Length == RecordCodec.ValueAt(stored) + TrailerBytes;
 
     public static byte[] Of(in RecordHeader header, RecordMark mark)
     {
-        int valueAt = RecordCodec.HeaderBytes + header.Key.Length;
-        byte[] stub = new byte[valueAt + TailBytes];
+        int valueAt = header.Bytes;
+        byte[] stub = new byte[valueAt + TrailerBytes];
         RecordCodec.WriteHeader(RecordCodec.Stub, header, stub);
         BinaryPrimitives.WriteInt32LittleEndian(stub.AsSpan(valueAt), mark.Bytes - valueAt);
         BinaryPrimitives.WriteUInt64LittleEndian(stub.AsSpan(valueAt + sizeof(int)), mark.Hash);
         return stub;
     }
 
-    public static int ValueBytes(ReadOnlySpan<byte> stub) => BinaryPrimitives.ReadInt32LittleEndian(stub[^TailBytes..]);
+    public static int ValueBytes(ReadOnlySpan<byte> stub) =>
+        BinaryPrimitives.ReadInt32LittleEndian(stub[^TrailerBytes..]);
 
     /// <summary>
     /// Returns the hash and size of the original record from its stub, which is all of the record but its lost value.
@@ -47,7 +48,7 @@ internal static class RecordStub
     public static RecordMark MarkOf(ReadOnlySpan<byte> stub) =>
         new(
             BinaryPrimitives.ReadUInt64LittleEndian(stub[^sizeof(ulong)..]),
-            stub.Length - TailBytes + ValueBytes(stub),
+            stub.Length - TrailerBytes + ValueBytes(stub),
             RecordCodec.HasLease(stub)
         );
 
@@ -64,7 +65,7 @@ internal static class RecordStub
     /// </summary>
     public static byte[]? Rebuild(ReadOnlySpan<byte> stub, RecordKey at) =>
         at.Sub < 0 ? null
-        : ValueBytes(stub) == 0 ? RecordCodec.WithLayout(stub[..^TailBytes], RecordCodec.Layout)
+        : ValueBytes(stub) == 0 ? RecordCodec.WithLayout(stub[..^TrailerBytes], RecordCodec.Layout)
         : MarkOf(stub).Bytes > RecordPieces.MaxWholeBytes ? RecordCodec.WithLayout(stub, RecordCodec.Head)
         : null;
 

@@ -28,6 +28,9 @@ internal class WorkMeter
     /// <summary>The charge for finding one end of a range in the tree of keys.</summary>
     public const int SeekBytes = 512;
 
+    /// <summary>The charge for counting a range of a secondary index, which decodes up to three leaves.</summary>
+    public const int IndexSeekBytes = 2048;
+
     private const long ProgressBytes = 1 << 20;
 
     private long nextCheck;

@@ -29,7 +29,7 @@ internal sealed class LeasedKeys(string text) : ILeaseScope
     {
         foreach (KeyRange prefix in prefixes)
         {
-            if (prefix.Contains(range.Start.Span) && EndsWithin(range, prefix))
+            if (prefix.Covers(range))
             {
                 return true;
             }
@@ -54,11 +54,4 @@ internal sealed class LeasedKeys(string text) : ILeaseScope
 
         return IsWholeState;
     }
-
-    /// <summary>
-    /// Returns whether a range ends inside a prefix. The range of a prefix always has an end, because UTF-8 text never
-    /// has the byte FF.
-    /// </summary>
-    private static bool EndsWithin(KeyRange range, KeyRange prefix) =>
-        range.IsSingle || (!range.IsOpenEnded() && range.End.Span.SequenceCompareTo(prefix.End.Span) <= 0);
 }

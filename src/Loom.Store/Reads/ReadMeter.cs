@@ -30,6 +30,9 @@ internal sealed class ReadMeter(long budget, long responseBytes, CancellationTok
     public static ReadMeter For(StateGeneration state, long responseBytes, CancellationToken cancellationToken)
     {
         long onePass = state.StateBytes + (Math.Max(state.Versions, state.Index.KeyCount) * RecordBytes);
+
+        // Index entries are packed, and decoding them is charged at several times their size.
+        onePass += 4 * state.Index.Secondary.Bytes;
         return new((4 * WorkBudget.DefaultBytes) + (3 * onePass), responseBytes, cancellationToken)
         {
             BytesPerVisit = ReadVisitBytes,

@@ -1,4 +1,5 @@
 using Loom.Store.Commands;
+using Loom.Store.Model;
 
 namespace Loom.Store.Reads;
 
@@ -58,6 +59,7 @@ internal static class WrittenKeys
                     PutOperation put => [KeyRange.Single(put.Key)],
                     DeleteOperation delete => [delete.Range],
                     NestedOperation nested => Of(nested.Transaction),
+                    IndexOperation change => [new MapKeys(change.Map).Whole],
                     RangeOperation or ConflictOperation => [],
                     _ => throw new ArgumentException($"unknown operation {operation}", nameof(transaction)),
                 }

@@ -81,6 +81,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             machine,
             options,
             (command, token) => ProposeCheckedAsync(command, null, token),
+            ProposeAsync,
             Subscriptions,
             freeDiskBytes,
             AgreedDate,

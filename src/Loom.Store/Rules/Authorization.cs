@@ -124,19 +124,18 @@ internal static class Authorization
     private static bool IsPermitted(PutOperation put, Grants grants) =>
         grants.MayWrite(KeyRange.Single(put.Key))
         && (!(put.IncludePrevious || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
-        && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number))
-        && MayDefine(put.Key, grants);
+        && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number));
 
-    /// <summary>An index reads all records of its map, and writes and deletes entries. So its definer must be allowed to.</summary>
-    private static bool MayDefine(ReadOnlyMemory<byte> key, Grants grants)
+    /// <summary>
+    /// An index reads all records of its map, refuses writes to them, and writes fill keys. So whoever changes it must be
+    /// allowed all that. A step of a build only does earlier what the index's definer has asked for.
+    /// </summary>
+    private static bool IsPermitted(IndexOperation change, Grants grants)
     {
-        if (MapKeys.PartOf(key.Span, out int nameLength) != MapPart.IndexState)
-        {
-            return true;
-        }
-
-        MapKeys map = new(key[..nameLength]);
-        return grants.MayRead(map.Records) && grants.MayWrite(map.Derived);
+        MapKeys map = new(change.Map);
+        return change.Action == IndexAction.Build
+            ? grants.MayWrite(change.Records)
+            : grants.MayRead(map.Records) && grants.MayWrite(map.Whole);
     }
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>
@@ -146,7 +145,7 @@ internal static class Authorization
     {
         foreach (Compare compare in transaction.Compares.Each())
         {
-            if (!grants.MayRead(compare.Range))
+            if (!grants.MayRead(compare.Source.KeysBehind(compare.Range)))
             {
                 return false;
             }
@@ -163,7 +162,8 @@ internal static class Authorization
             {
                 PutOperation put => IsPermitted(put, grants),
                 DeleteOperation delete => IsPermitted(delete, grants),
-                RangeOperation range => grants.MayRead(range.Query.Range),
+                RangeOperation range => grants.MayRead(range.Query.Source.KeysBehind(range.Query.Range)),
+                IndexOperation change => IsPermitted(change, grants),
                 ConflictOperation => true,
                 NestedOperation nested => IsPermitted(nested.Transaction, grants),
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -15,6 +16,11 @@ internal static class CompareRule
 {
     public static bool Holds(Compare compare, IReadState state)
     {
+        if (compare.Source != RangeSource.Keys)
+        {
+            return IndexReads.Holds(compare, state);
+        }
+
         if (compare.Target == CompareTarget.Count)
         {
             return Relates(compare.Operator, state.Count(compare.Range, 0).CompareTo(compare.Number));

@@ -80,7 +80,7 @@ internal sealed class DuplicateKeys
                     break;
                 case NestedOperation { Transaction: var inner }
                     when TryHash(inner.Success, hashes) && TryHash(inner.Failure, hashes):
-                case RangeOperation or ConflictOperation:
+                case IndexOperation or RangeOperation or ConflictOperation:
                     break;
                 case DeleteOperation or NestedOperation:
                     return false;
@@ -131,7 +131,7 @@ internal sealed class DuplicateKeys
                 case NestedOperation:
                     nested++;
                     break;
-                case RangeOperation or ConflictOperation:
+                case IndexOperation or RangeOperation or ConflictOperation:
                     break;
                 default:
                     throw new ArgumentOutOfRangeException(nameof(operations));

@@ -65,7 +65,8 @@ internal static class LeaseEnds
                 DeleteKeys(lease, maxKeys, state);
             }
 
-            _ = IndexRule.Complete(state, mayRefuse: false);
+            // Deletes of records are never refused, and no fill key has a lease.
+            _ = state.Indexes.Complete();
             return true;
         }
         catch (WorkExceededException) when (state.Meter.Budget >= WorkBudget.MinBytes)

@@ -57,15 +57,9 @@ internal static class PutRule
     public static LoomErrorCode Stage(PutOperation put, StagedView state, bool wantsResult, out PutResult? result)
     {
         result = null;
-        if (!put.IndexedValues.IsEmpty)
+        if (!put.RequiredIndexes.IsEmpty)
         {
             state.IndexedPuts.Add(put);
-        }
-
-        if (put.OnlyReindexes)
-        {
-            result = wantsResult ? new PutResult { Revision = new Revision(state.Revision) } : null;
-            return 0;
         }
 
         bool keeps = put.KeepValue || put.KeepLease;

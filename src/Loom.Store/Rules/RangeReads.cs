@@ -65,10 +65,9 @@ internal static class RangeReads
         for (int i = 0; i < gets.Count; i++)
         {
             RangeQuery query = ((RangeOperation)gets[i]).Query;
-            Finder finder = default;
-            state.Visit(query.Range, query.Revision.Number, ref finder);
-            places[i] = finder.Head?.At;
-            if (finder.Head is { } head && !page.Add(head, null))
+            KeyHead? found = FindHead(query.Range, query.Revision.Number, state);
+            places[i] = found?.At;
+            if (found is { } head && !page.Add(head, null))
             {
                 page.MoveTo(state, pairs);
             }
@@ -84,6 +83,14 @@ internal static class RangeReads
         }
 
         return results;
+    }
+
+    /// <summary>Returns what the index knows of one key at a revision, or null if the key does not exist then.</summary>
+    public static KeyHead? FindHead(KeyRange key, long revision, IReadState state)
+    {
+        Finder finder = default;
+        state.Visit(key, revision, ref finder);
+        return finder.Head;
     }
 
     /// <summary>

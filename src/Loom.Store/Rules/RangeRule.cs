@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -32,6 +33,13 @@ internal static class RangeRule
     public static RangeResult Run<TState>(RangeQuery query, TState state)
         where TState : IReadState
     {
+        if (query.Source != RangeSource.Keys)
+        {
+            return query.Source == RangeSource.Catalog
+                ? CatalogReads.Run(query.Range, state)
+                : IndexReads.Run(query, state);
+        }
+
         Revision revision = new(state.Revision);
         if (query.CountOnly)
         {

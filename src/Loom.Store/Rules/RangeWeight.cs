@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -18,6 +19,12 @@ internal static class RangeWeight
         if (query.CountOnly)
         {
             return 0;
+        }
+
+        if (query.Source != RangeSource.Keys)
+        {
+            // Only the read itself can size the records of an index, and it has stopped at its limit.
+            return query.MaxBytes;
         }
 
         bool isChosen = RangeRule.IsChosen(query);

@@ -6,7 +6,7 @@ namespace Loom.Store.Rules;
 
 /// <summary>Does those reads of a command in advance whose failure apply could not turn into a refusal.</summary>
 /// <remarks>
-/// <para>The outcome depends on the values that the command compares, and on those that a put keeps or adds to. No
+/// <para>The outcome depends on the values that the command compares, keeps, adds to or indexes for a build. No
 /// member can apply the entry without them. So a member reads them before it proposes the command, and again before it
 /// applies it (rule S9).</para>
 /// <para>A query of an old revision costs each replica something else, so it cannot count against the budget in the
@@ -106,7 +106,10 @@ internal static class ReadsBeforeApply
                 Revision known = new(Math.Min(query.Revision.Number, state.Revision));
                 _ = RangeRule.Run(query with { Revision = known }, state);
                 break;
-            case PutOperation or DeleteOperation or RangeOperation or ConflictOperation:
+            case IndexOperation { Action: IndexAction.Build } step:
+                _ = IndexBuildRule.Read(step.Records, state).Count();
+                break;
+            case IndexOperation or PutOperation or DeleteOperation or RangeOperation or ConflictOperation:
                 break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(operation));

@@ -5,56 +5,92 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>The values that a record which is being put has in one index (rule X6).</summary>
-/// <param name="Packed">The values, as <see cref="PackedParts"/>.</param>
-/// <param name="HasOnlyDefaults">Whether the record lacks the indexed members, so that the values are their defaults.</param>
-internal readonly record struct RecordValues(ReadOnlyMemory<byte> Packed, bool HasOnlyDefaults)
+/// <summary>Computes the indexed values of one record from its id and its JSON (rule X6). It can be used again.</summary>
+internal sealed class RecordValues(WorkMeter meter)
 {
-    /// <summary>Evaluates the selectors of a map on a record. Returns the code of a refusal, or 0.</summary>
-    /// <param name="indexes">The map's indexes.</param>
-    /// <param name="id">The record's id.</param>
-    /// <param name="stored">The record's new value.</param>
-    /// <param name="meter">Is charged for the work.</param>
-    /// <param name="results">Gets the values in each index.</param>
-    public static LoomErrorCode Compute(
-        IndexState[] indexes,
-        ReadOnlySpan<byte> id,
-        ReadOnlyMemory<byte> stored,
-        WorkMeter meter,
-        Span<RecordValues> results
-    )
+    /// <summary>
+    /// The max work of ending all entries of one record. A put pays only for the entries that it changes, so several puts
+    /// could otherwise grow a record until no budget allows its delete.
+    /// </summary>
+    private const long MaxDeleteWork = WorkBudget.MinBytes / 2;
+
+    private readonly Action<long> charge = meter.Charge;
+
+    /// <summary>The values in all indexes, sorted.</summary>
+    public List<TailValue> Values { get; } = [];
+
+    /// <summary>The slots of the indexes whose members the record lacks, so that its values there are defaults.</summary>
+    public List<byte> OnlyDefaults { get; } = [];
+
+    /// <summary>Returns whether a record may have these values: its tail, its entries and its delete all fit.</summary>
+    public static bool Fit(CatalogIndex[] indexes, ReadOnlyMemory<byte> id, List<TailValue> values)
     {
+        long tailBytes = 0;
+        long work = 0;
+        foreach (TailValue value in values)
+        {
+            EntryChange entry = new(indexes.InSlot(value.Slot)!, value.Value, id);
+            if (entry.Index.EntryPrefix.Length + entry.Bytes > OperationLimits.MaxKeyBytes)
+            {
+                return false;
+            }
+
+            tailBytes += value.Bytes;
+            work += IndexChanges.WorkOf(entry);
+        }
+
+        return tailBytes <= TailValue.MaxTailBytes && work <= MaxDeleteWork;
+    }
+
+    /// <summary>Evaluates the selectors of indexes on a record. Returns the code of a refusal, or 0.</summary>
+    public LoomErrorCode Compute(CatalogIndex[] indexes, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> stored)
+    {
+        Values.Clear();
+        OnlyDefaults.Clear();
+
         // The parser keeps a row for each value, and each value but the first follows one of these characters.
         meter.Charge(stored.Length + ((long)WorkMeter.VisitBytes * stored.Span.CountAny(",[{"u8)));
-        string idText = Encoding.UTF8.GetString(id);
-        long bytes = 0;
+        string idText = Encoding.UTF8.GetString(id.Span);
         try
         {
             using JsonDocument json = SelectorRun.Parse(stored);
-            for (int i = 0; i < indexes.Length; i++)
+            foreach (CatalogIndex index in indexes)
             {
-                if (indexes[i].Selector is not { } selector)
-                {
-                    return LoomErrorCode.OutdatedMap;
-                }
-
-                SelectorRun run = new(idText, json.RootElement) { Charge = meter.Charge };
-                ReadOnlyMemory<byte>[] values = run.ValuesOf(selector);
-                bytes += IndexList.BytesOf([new(indexes[i].Id, values)]);
-                if (bytes > IndexList.MaxBytes)
+                if (!index.IsDropped && !TryAdd(index, new(idText, json.RootElement) { Charge = charge }))
                 {
                     return LoomErrorCode.RequestTooLarge;
                 }
-
-                results[i] = new(PackedParts.Write([], values), run.HasOnlyDefaults);
             }
-
-            return 0;
         }
         catch (Exception misfit) when (IsCausedByInput(misfit))
         {
             return LoomErrorCode.OutdatedMap;
         }
+
+        Values.Sort();
+        return Fit(indexes, id, Values) ? 0 : LoomErrorCode.RequestTooLarge;
+    }
+
+    /// <summary>Adds the values of one index. Returns false if they are more than any tail can hold.</summary>
+    private bool TryAdd(CatalogIndex index, SelectorRun run)
+    {
+        ReadOnlyMemory<byte>[] values = run.ValuesOf(index.Definition.Selector);
+        if (Values.Count + values.Length > TailValue.MaxTailBytes / 2)
+        {
+            return false;
+        }
+
+        foreach (ReadOnlyMemory<byte> value in values)
+        {
+            Values.Add(new(index.Slot, value));
+        }
+
+        if (run.HasOnlyDefaults)
+        {
+            OnlyDefaults.Add(index.Slot);
+        }
+
+        return true;
     }
 
     /// <summary>

@@ -52,7 +52,8 @@ internal static class SpaceCost
             {
                 PutOperation put => Of(put),
                 NestedOperation nested => Of(nested.Transaction),
-                DeleteOperation or RangeOperation or ConflictOperation => 0,
+                IndexOperation { Action: IndexAction.Define or IndexAction.Build } => PutOverheadBytes,
+                IndexOperation or DeleteOperation or RangeOperation or ConflictOperation => 0,
                 _ => throw new ArgumentOutOfRangeException(nameof(branch)),
             };
         }

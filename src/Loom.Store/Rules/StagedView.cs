@@ -19,8 +19,6 @@ namespace Loom.Store.Rules;
 /// <param name="leases">The leases before the entry, without any of its changes.</param>
 internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTable leases) : IReadState
 {
-    private Dictionary<ReadOnlyMemory<byte>, IndexedValues>? indexedValues;
-
     public WriteBatch Batch { get; } = new();
 
     /// <summary>
@@ -42,11 +40,13 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     /// <summary>The entry's puts that name indexes, in their order.</summary>
     public List<PutOperation> IndexedPuts { get; } = [];
 
-    /// <summary>The indexes that each map has before the entry.</summary>
-    public InstalledIndexes Indexes => field ??= new(this);
+    public Catalog Catalog => Batch.Indexes.Catalog ?? index.Secondary.Installed;
 
-    /// <summary>Collects the writes that follow from the entry for the indexes of maps.</summary>
-    public DerivedWrites Derived => field ??= new(this, index);
+    /// <summary>Keeps the secondary indexes in step with the records that the entry writes.</summary>
+    public IndexRule Indexes => field ??= new(this);
+
+    /// <inheritdoc cref="Commands.Command.Date"/>
+    public long Date { get; set; }
 
     public long Revision => Batch.Revision;
 
@@ -92,7 +92,6 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     {
         Batch.Begin(revision);
         IndexedPuts.Clear();
-        indexedValues = null;
         KeysSeen = 0;
         Sum = 0;
         CompactRevision = compactRevision;
@@ -304,66 +303,30 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return Batch.Changes.Count - before;
     }
 
-    /// <summary>
-    /// Returns the values for secondary indexes that came with the current log entry's put of a key. Call it only after
-    /// all puts of the entry are staged.
-    /// </summary>
-    public IndexedValues IndexedValuesOf(ReadOnlyMemory<byte> key)
+    /// <summary>Returns the mod revision that a key had before the entry, and its tail. They are 0 and empty if it was absent.</summary>
+    public (long Revision, byte[] Tail) FindBefore(ReadOnlySpan<byte> key)
     {
-        if (indexedValues is null)
-        {
-            indexedValues = new(IndexedPuts.Count, KeyEquality.Instance);
-            foreach (PutOperation put in IndexedPuts)
-            {
-                // RequestChecks has refused a put whose values cannot be read.
-                indexedValues[put.Key] = IndexedValues.Read(put.IndexedValues)!.Value;
-            }
-        }
+        bool isLive = index.TryGetNewest(key, out KeyHead head) && !head.IsDeleted;
+        byte[] tail = isLive ? index.TailOf(key) : [];
 
-        return indexedValues.GetValueOrDefault(key);
+        // A tail may consist of values of three bytes, each of which is then looked at.
+        Meter.Charge(WorkMeter.KeyBytes + key.Length + (8L * tail.Length));
+        return (isLive ? head.At.Main : 0, tail);
     }
 
+    /// <inheritdoc cref="SecondaryIndexes.Open"/>
+    public CatalogIndex Open(CatalogIndex defined) => index.Secondary.Open(defined);
+
     /// <summary>Returns the first live keys of a range, taking the staged changes into account.</summary>
-    public List<ReadOnlyMemory<byte>> Keys(KeyRange range, int limit = int.MaxValue)
+    public List<ReadOnlyMemory<byte>> Keys(KeyRange range, int limit = int.MaxValue, bool isDescending = false)
     {
         List<ReadOnlyMemory<byte>> keys = [];
         KeyCollector collector = new(keys, limit, Meter);
-        Visit(range, 0, ref collector);
+        Visit(range, 0, ref collector, isDescending);
         return keys;
-    }
-
-    /// <summary>
-    /// Returns the keys of a range that were live before the entry. That needs no search of the staged changes.
-    /// </summary>
-    public List<ReadOnlyMemory<byte>> KeysBefore(KeyRange range)
-    {
-        List<ReadOnlyMemory<byte>> keys = [];
-        KeyCollector collector = new(keys, int.MaxValue, Meter);
-        VisitBefore(range, ref collector);
-        return keys;
-    }
-
-    /// <summary>
-    /// Returns the first key of a range that existed before the log entry that is being applied, or null if there was
-    /// none.
-    /// </summary>
-    public byte[]? FirstKeyBefore(KeyRange range)
-    {
-        FirstKey first = default;
-        VisitBefore(range, ref first);
-        Meter.Charge(first.Key?.Length ?? 0);
-        return first.Key;
     }
 
     private bool IsStaged(RecordKey at) => at.Main > Batch.BeginRevision;
-
-    /// <summary>Walks the keys that were live before the entry. That needs no search of the staged changes.</summary>
-    private void VisitBefore<TVisitor>(KeyRange range, ref TVisitor visitor)
-        where TVisitor : struct, IKeyVisitor
-    {
-        Meter.ChargeSeek(range);
-        ReadView.Visit(index, range, long.MaxValue, ref visitor);
-    }
 
     private readonly struct KeyCollector(List<ReadOnlyMemory<byte>> keys, int limit, WorkMeter meter) : IKeyVisitor
     {
@@ -383,17 +346,6 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         {
             IsFound = head.At.Main > seen;
             return !IsFound;
-        }
-    }
-
-    private struct FirstKey : IKeyVisitor
-    {
-        public byte[]? Key { get; private set; }
-
-        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
-        {
-            Key = key.ToArray();
-            return false;
         }
     }
 }

@@ -130,46 +130,18 @@ internal static class StoreMachine
     /// </summary>
     private static Decision WithIndexes(Decision decision, Command command, StagedView state)
     {
-        long before = state.Revision;
-        int own = state.Batch.Changes.Count;
-        LoomErrorCode refusal = IndexRule.Complete(state, mayRefuse: true);
+        LoomErrorCode refusal = state.Indexes.Complete();
         if (refusal != 0)
         {
             return Decision.Refuse(refusal, state.Batch.BeginRevision);
         }
 
-        // A delete must pass in a full store, although the drop of an index may put a key.
-        long added = BytesPut(state.Batch.Span[own..]);
-        if (added > 0 && state.StateBytes + added > command.Budget.MaxStateBytes && SpaceCost.Of(command) > 0)
+        long added = state.Batch.Indexes.AddedBytes;
+        if (added > 0 && state.StateBytes + added > command.Budget.MaxStateBytes)
         {
             return new Decision(new Outcome((int)LoomErrorCode.NoSpace, 0, state.Batch.BeginRevision, added), null);
         }
 
-        if (state.Revision == before)
-        {
-            return decision;
-        }
-
-        // A command that only reindexes records has staged its first change just now, so its outcome needs the new
-        // revision.
-        object? result = decision.Result;
-        if (result is TransactionResult transaction)
-        {
-            result = transaction with { Revision = new Revision(state.Revision) };
-        }
-
-        return new Decision(decision.Outcome with { Revision = state.Revision }, result);
-    }
-
-    /// <summary>Returns by how much the puts among these changes grow the state.</summary>
-    private static long BytesPut(ReadOnlySpan<Change> changes)
-    {
-        long bytes = 0;
-        foreach (ref readonly Change change in changes)
-        {
-            bytes += change.IsTombstone ? 0 : WorkBudget.StateBytes(1, RecordCodec.Size(change));
-        }
-
-        return bytes;
+        return decision;
     }
 }

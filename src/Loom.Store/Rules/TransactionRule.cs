@@ -200,6 +200,10 @@ internal static class TransactionRule
                     DeleteRule.Stage(delete, writes!, wantsResult, out DeleteResult? deleted);
                     result = deleted;
                     break;
+                case IndexOperation change:
+                    refusal = CatalogRule.Stage(change, writes!);
+                    result = new PutResult { Revision = new Revision(reads.Revision) };
+                    break;
                 case RangeOperation range:
                     result = writes is null
                         ? RangeRule.Run(range.Query, reads)

@@ -35,6 +35,8 @@ internal sealed class WriteBatch
     /// <summary>Counts the work of the command, alike on every replica (rule S12).</summary>
     public WorkMeter Meter { get; } = new();
 
+    public IndexChanges Indexes => field ??= new(Meter);
+
     /// <summary>The store's revision before the entry.</summary>
     public long BeginRevision { get; private set; }
 
@@ -92,16 +94,17 @@ internal sealed class WriteBatch
         BeginRevision = revision;
     }
 
-    /// <summary>The changes that the command itself has asked for, without the index entries that follow from them.</summary>
+    /// <summary>The changes that the command itself has asked for, without those of the fill keys of indexes.</summary>
     public ReadOnlySpan<Change> Requested => Span[..(firstDerived ?? changes.Count)];
 
     /// <summary>Notes that all further changes only keep indexes.</summary>
-    public void BeginDerived() => firstDerived = changes.Count;
+    public void BeginDerived() => firstDerived ??= changes.Count;
 
     /// <summary>Drops all that is staged, for example because the entry is refused.</summary>
     public void Discard()
     {
         changes.Clear();
+        Indexes.Discard();
         firstDerived = null;
         leases.Clear();
         ordered.Clear();
@@ -138,6 +141,14 @@ internal sealed class WriteBatch
     {
         Meter.Charge(WorkMeter.RecordBytes + key.Length);
         Add(new Change(NextKey(), true, key, default, 0, 0, 0));
+    }
+
+    /// <summary>Gives the staged put at a position its indexed values.</summary>
+    public void SetTail(int position, byte[] tail)
+    {
+        Meter.Charge(tail.Length);
+        Indexes.AddedBytes += tail.Length;
+        changes[position] = changes[position] with { Tail = tail };
     }
 
     public void SetLease(in Lease lease) => leases.Add(new LeaseChange(lease, Ends: false));

@@ -1,4 +1,5 @@
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -55,7 +56,7 @@ internal static class WriteResponseSize
                 : 0,
             DeleteOperation delete => delete.IncludePrevious ? RangeWeight.Of(new RangeQuery(delete.Range), state) : 0,
             RangeOperation range => RangeWeight.Of(range.Query, state),
-            ConflictOperation => 0,
+            ConflictOperation or IndexOperation => 0,
             NestedOperation nested => Weigh(nested.Transaction, state),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };

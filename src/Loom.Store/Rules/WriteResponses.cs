@@ -64,6 +64,8 @@ internal sealed class WriteResponses(StagedView state)
 
         public WorkMeter Meter => view.Meter;
 
+        public Catalog Catalog => view.Catalog;
+
         public KeyValue? Find(ReadOnlyMemory<byte> key, long revision)
         {
             if (view.TryGetHead(key, out KeyHead head))

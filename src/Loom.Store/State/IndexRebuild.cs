@@ -17,7 +17,7 @@ namespace Loom.Store.State;
 /// index will use. Until <see cref="Finish"/>, <see cref="KeyState.Older"/> points to the key's other changes in a list
 /// of this class.</para>
 /// </remarks>
-internal sealed class IndexRebuild : IRecordRebuild
+internal sealed partial class IndexRebuild : IRecordRebuild
 {
     private const int None = -1;
 
@@ -51,6 +51,8 @@ internal sealed class IndexRebuild : IRecordRebuild
         leases = header.State.Leases;
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
+        loader.Secondary.Load(header.State.Catalog);
+        entries = new(loader.Secondary.Installed);
 
         // Size the lists in advance, because one that grows by doubling takes up to three times the memory.
         int historyVersions = (int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24);
@@ -114,8 +116,17 @@ internal sealed class IndexRebuild : IRecordRebuild
 
         loader.Expect(header.Key);
         arrivalKeys.Write(header.Key);
+        arrivalKeys.Write(header.Tail);
         arrivals.Add(
-            new(header.Key.Length, new(at, header.IsTombstone), mark, header.Create, header.Version, header.Lease)
+            new(
+                header.Key.Length,
+                header.Tail.Length,
+                new(at, header.IsTombstone),
+                mark,
+                header.Create,
+                header.Version,
+                header.Lease
+            )
         );
         if (arrivals.Count == Ahead)
         {
@@ -143,7 +154,7 @@ internal sealed class IndexRebuild : IRecordRebuild
             for (int i = Trimmed(); i < gathered.Count; i++)
             {
                 KeyChange change = gathered[i].Change;
-                RequirePieces(change.At, gathered[i].Mark.Bytes, KeyOf(id).Length);
+                RequirePieces(change.At, gathered[i].Mark.Bytes, KeyOf(id).Length + TailOf(id, i).Length);
                 versions.Add(new KeyVersion(change.At, change.IsDeleted, key.Create, key.Version, gathered[i].Mark));
             }
 
@@ -153,6 +164,7 @@ internal sealed class IndexRebuild : IRecordRebuild
                 continue;
             }
 
+            AddEntries(id, first: gathered.Count - versions.Count);
             loader.Add(id, CollectionsMarshal.AsSpan(versions));
             Content.Add(CollectionsMarshal.AsSpan(versions));
             if (leaseOfKey.TryGetValue(id, out long lease))
@@ -165,6 +177,7 @@ internal sealed class IndexRebuild : IRecordRebuild
         older.Clear();
         older.TrimExcess();
         Index = loader.Complete();
+        ReleaseOlderTails();
         ContentSums expected = named;
         if (Content.Sums != expected)
         {
@@ -184,12 +197,13 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// <summary>
     /// Throws if a needed record lacks one of its pieces. Only records that compaction has dropped may lack some.
     /// </summary>
-    private void RequirePieces(RecordKey at, int bytes, int keyBytes)
+    private void RequirePieces(RecordKey at, int bytes, int keyAndTailBytes)
     {
         if (
             bytes > RecordPieces.MaxWholeBytes
             && !HasWholeRecords
-            && pieces.GetValueOrDefault(at) != (1 << RecordPieces.Count(bytes - RecordCodec.HeaderBytes - keyBytes)) - 1
+            && pieces.GetValueOrDefault(at)
+                != (1 << RecordPieces.Count(bytes - RecordCodec.HeaderBytes - keyAndTailBytes)) - 1
         )
         {
             throw Damaged($"the record of revision {at.Main}.{at.Sub} lacks a piece");
@@ -201,15 +215,15 @@ internal sealed class IndexRebuild : IRecordRebuild
         ReadOnlySpan<byte> rest = arrivalKeys.WrittenSpan;
         foreach (ref readonly Arrival arrival in CollectionsMarshal.AsSpan(arrivals))
         {
-            Note(rest[..arrival.KeyBytes], arrival);
-            rest = rest[arrival.KeyBytes..];
+            Note(rest[..arrival.KeyBytes], rest.Slice(arrival.KeyBytes, arrival.TailBytes), arrival);
+            rest = rest[(arrival.KeyBytes + arrival.TailBytes)..];
         }
 
         arrivals.Clear();
         arrivalKeys.ResetWrittenCount();
     }
 
-    private void Note(ReadOnlySpan<byte> bytes, in Arrival record)
+    private void Note(ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> tail, in Arrival record)
     {
         KeyChange change = record.Change;
         RecordMark mark = record.Mark;
@@ -217,7 +231,7 @@ internal sealed class IndexRebuild : IRecordRebuild
         ref KeyState key = ref loader.Draft(id);
         if (!isNew && change.At.CompareTo(key.Head.At) <= 0)
         {
-            KeepOlder(ref key, change, mark, newer: key.Head.At);
+            KeepOlder(ref key, change, mark, tail, newer: key.Head.At);
             return;
         }
 
@@ -227,9 +241,11 @@ internal sealed class IndexRebuild : IRecordRebuild
         }
         else
         {
-            KeepOlder(ref key, key.Head, key.Mark, newer: change.At);
+            KeepOlder(ref key, key.Head, key.Mark, loader.Tails.Read(loader.TailOf(id)), newer: change.At);
+            _ = loader.Tails.Free(loader.TailOf(id));
         }
 
+        loader.TailOf(id) = loader.Tails.Add(tail);
         key.Head = change;
         key.Mark = mark;
         key.Create = change.IsDeleted ? 0 : record.Create;
@@ -248,11 +264,17 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// Adds a loaded change to the older changes of its key, unless the version <paramref name="newer"/> has replaced
     /// it at or below the compacted revision. No read can reach such a change, so it gets no memory.
     /// </summary>
-    private void KeepOlder(ref KeyState key, KeyChange change, RecordMark mark, RecordKey newer)
+    private void KeepOlder(
+        ref KeyState key,
+        KeyChange change,
+        RecordMark mark,
+        ReadOnlySpan<byte> tail,
+        RecordKey newer
+    )
     {
         if (newer.Main > compactRevision || newer == change.At)
         {
-            older.Add(new LoadedChange(change, mark, key.Older));
+            older.Add(new LoadedChange(change, mark, olderTails.Add(tail), key.Older));
             key.Older = older.Count - 1;
         }
     }
@@ -265,7 +287,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     private void Gather(in KeyState key)
     {
         gathered.Clear();
-        gathered.Add(new LoadedChange(key.Head, key.Mark, key.Older));
+        gathered.Add(new LoadedChange(key.Head, key.Mark, TailSlab.None, key.Older));
         bool descends = true;
         for (int at = key.Older; at != None; at = gathered[^1].Next)
         {
@@ -329,6 +351,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// </summary>
     private readonly record struct Arrival(
         int KeyBytes,
+        int TailBytes,
         KeyChange Change,
         RecordMark Mark,
         long Create,
@@ -336,10 +359,12 @@ internal sealed class IndexRebuild : IRecordRebuild
         long Lease
     );
 
-    private readonly struct LoadedChange(KeyChange change, RecordMark mark, int next) : IComparable<LoadedChange>
+    private readonly struct LoadedChange(KeyChange change, RecordMark mark, int tail, int next)
+        : IComparable<LoadedChange>
     {
         public readonly KeyChange Change = change;
         public readonly RecordMark Mark = mark;
+        public readonly int Tail = tail;
 
         /// <summary>
         /// The position of the previously loaded change of the same key in the list of older changes, or

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;
 
@@ -10,11 +11,12 @@ namespace Loom.Store.State;
 /// <para>What a later version adds goes here, with the next format. The encoding is little-endian, and equal states
 /// have equal bytes:</para>
 /// <code>
-///  0 u8 format = 6 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
+///  0 u8 format = 8 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
 /// 25 u32 length of the alarms | 29 u32 length of the leases | 33 u32 number of times | 37 i64 erase revision
-/// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases) | the users (AuthStateCodec)
+/// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases)
+///    i64 added entry bytes | the indexes (CatalogCodec) | the users (AuthStateCodec)
 /// </code>
-/// <para>Format 7 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
+/// <para>Format 9 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
 /// here, because the checkpoint's file or the snapshot's manifest that holds these bytes is verified as a whole before
 /// they are read.</para>
 /// </remarks>
@@ -35,8 +37,8 @@ internal sealed record MachineState(
 )
 {
     private const string Part = "The store's state";
-    private const byte FormatWithImport = 7;
-    private const byte Format = 6;
+    private const byte FormatWithImport = 9;
+    private const byte Format = 8;
     private const int HeaderBytes = 45;
     private const int TimeBytes = 16;
 
@@ -55,6 +57,15 @@ internal sealed record MachineState(
     /// </summary>
     public long EraseRevision { get; init; }
 
+    /// <summary>The secondary indexes.</summary>
+    public Catalog Catalog { get; init; } = Catalog.Empty;
+
+    /// <summary>
+    /// The size of all index entries that were ever added. By its growth, apply knows how much of a proposer's free memory
+    /// other commands have taken meanwhile (<see cref="Model.WorkBudget.MaxStateBytes"/>).
+    /// </summary>
+    public long AddedEntryBytes { get; init; }
+
     public byte[] Encode()
     {
         int alarmBytes = Alarms.EncodedBytes;
@@ -64,6 +75,9 @@ internal sealed record MachineState(
                 + (Times.Count * TimeBytes)
                 + alarmBytes
                 + leaseBytes
+                + sizeof(long)
+                + sizeof(int)
+                + (int)Catalog.Bytes
                 + Auth.EncodedBytes
                 + ImportState.EncodedBytes
         );
@@ -78,6 +92,8 @@ internal sealed record MachineState(
         RevisionTimes.Encode(Times, writer);
         Alarms.Encode(writer);
         Leases.Encode(writer);
+        writer.Int64(AddedEntryBytes);
+        CatalogCodec.Write(writer, Catalog.All);
         writer.Bytes(Auth.Encode());
         Import?.Encode(writer);
         return writer.Written.ToArray();
@@ -117,6 +133,8 @@ internal sealed record MachineState(
             ?? throw Damaged("the times of its revisions");
         ReadOnlySpan<byte> alarms = reader.Take(alarmBytes);
         ReadOnlySpan<byte> leases = reader.Take(leaseBytes);
+        long addedEntryBytes = reader.Int64();
+        Catalog catalog = CatalogCodec.Read(ref reader);
         ReadOnlySpan<byte> auth = reader.Take(reader.Remaining - (format == Format ? 0 : ImportState.EncodedBytes));
         return new MachineState(
             revision,
@@ -128,6 +146,8 @@ internal sealed record MachineState(
         )
         {
             Times = times,
+            Catalog = catalog,
+            AddedEntryBytes = addedEntryBytes,
             EraseRevision = erased,
             Import = format == Format ? null : ImportState.Read(ref reader),
         };

@@ -106,6 +106,13 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// <summary>The size of all versions, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
     public long StateBytes => WorkBudget.StateBytes(Versions, Volatile.Read(ref bytesHeld));
 
+    /// <inheritdoc cref="MachineState.AddedEntryBytes"/>
+    public long AddedEntryBytes
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = state.AddedEntryBytes;
+
     /// <summary>How many of the <see cref="Versions"/> are history.</summary>
     public long HistoryVersions => Volatile.Read(ref historyVersions);
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Store.Mvcc;
+using static Loom.Store.Mvcc.Varint;
 
 namespace Loom.Store.Storage;
 
@@ -25,9 +26,10 @@ internal readonly record struct HintBlock(long From, long Until, ReadOnlyMemory<
 /// 0 "LMHB" | 4 i32 bytes of the block | 8 u32 CRC-32C of all other bytes
 /// 12 i64 first address | 20 i64 address of the end
 /// 28 for each record:
-///    (address - previous address) / 8 | signed main - previous main | signed sub | u8 flags: 1 tombstone, 2 lease
+///    (address - previous address) / 8 | signed main - previous main | signed sub | u8 flags: 1 tombstone, 2 lease, 4 tail
 ///    bytes that the key shares with the previous key | number of further bytes of the key | those bytes
 ///    signed main - create | version | i64 lease, if it has one | bytes of the whole record | u64 its hash
+///    length and bytes of the tail, if it has one
 /// </code>
 /// </summary>
 internal sealed class HintCodec
@@ -36,9 +38,10 @@ internal sealed class HintCodec
     private const int FullBlockBytes = 2048;
     private const byte Tombstone = 1;
     private const byte HasLease = 2;
+    private const byte HasTail = 4;
 
-    // The maximum size of a hint without its key: eight numbers of up to ten bytes, the flags, the lease and the hash.
-    private const int MostBesideKey = 97;
+    // The maximum size of a hint without key and tail: nine numbers of up to ten bytes, the flags, the lease and the hash.
+    private const int MostBesideKey = 107;
 
     private readonly ArrayBufferWriter<byte> bytes = new();
     private readonly ArrayBufferWriter<byte> blocks = new();
@@ -106,12 +109,17 @@ internal sealed class HintCodec
 
         int shared = header.Key.CommonPrefixLength(key.AsSpan(0, keyLength));
         ReadOnlySpan<byte> own = header.Key[shared..];
-        Span<byte> room = bytes.GetSpan(MostBesideKey + own.Length);
+        Span<byte> room = bytes.GetSpan(MostBesideKey + own.Length + header.Tail.Length);
         Span<byte> rest = room;
         Put(ref rest, (ulong)(place - address) / 8);
         Put(ref rest, Signed(at.Main - main));
         Put(ref rest, Signed(at.Sub));
-        Put(ref rest, (header.IsTombstone ? Tombstone : 0u) | (header.Lease != 0 ? HasLease : 0u));
+        Put(
+            ref rest,
+            (header.IsTombstone ? Tombstone : 0u)
+                | (header.Lease != 0 ? HasLease : 0u)
+                | (header.Tail.IsEmpty ? 0u : HasTail)
+        );
         Put(ref rest, (ulong)shared);
         Put(ref rest, (ulong)own.Length);
         own.CopyTo(rest);
@@ -125,6 +133,13 @@ internal sealed class HintCodec
 
         Put(ref rest, (ulong)mark.Bytes);
         PutWord(ref rest, mark.Hash);
+        if (!header.Tail.IsEmpty)
+        {
+            Put(ref rest, (ulong)header.Tail.Length);
+            header.Tail.CopyTo(rest);
+            rest = rest[header.Tail.Length..];
+        }
+
         bytes.Advance(room.Length - rest.Length);
         address = place;
         main = at.Main;
@@ -192,9 +207,19 @@ internal sealed class HintCodec
             long lease = (flags & HasLease) != 0 ? (long)TakeWord(ref rest) : 0;
             int length = (int)Take(ref rest);
             RecordMark mark = new(TakeWord(ref rest), length, lease != 0);
+            int tailLength = (flags & HasTail) != 0 ? (int)Take(ref rest) : 0;
+            ReadOnlySpan<byte> tail = rest[..tailLength];
+            rest = rest[tailLength..];
             if (address >= from && address < until)
             {
-                RecordHeader header = new(key.AsSpan(0, keyLength), (flags & Tombstone) != 0, create, version, lease);
+                RecordHeader header = new(
+                    key.AsSpan(0, keyLength),
+                    (flags & Tombstone) != 0,
+                    create,
+                    version,
+                    lease,
+                    tail
+                );
                 visit(address, at, header, mark);
             }
         }
@@ -217,32 +242,6 @@ internal sealed class HintCodec
     {
         ulong number = Take(ref rest);
         return (long)(number >> 1) ^ -(long)(number & 1);
-    }
-
-    private static void Put(ref Span<byte> rest, ulong number)
-    {
-        int length = 0;
-        for (; number >= 0x80; number >>= 7)
-        {
-            rest[length++] = (byte)(number | 0x80);
-        }
-
-        rest[length] = (byte)number;
-        rest = rest[(length + 1)..];
-    }
-
-    private static ulong Take(ref ReadOnlySpan<byte> rest)
-    {
-        ulong number = 0;
-        for (int length = 0; ; length++)
-        {
-            number |= (rest[length] & 0x7FUL) << (7 * length);
-            if (rest[length] < 0x80)
-            {
-                rest = rest[(length + 1)..];
-                return number;
-            }
-        }
     }
 
     private static void PutWord(ref Span<byte> rest, ulong word)

@@ -1,4 +1,5 @@
 using Loom.Store.Commands;
+using Loom.Store.Model;
 
 namespace Loom.Store.Tracing;
 
@@ -45,6 +46,7 @@ internal static class CommandLabel
                     PutOperation put => put.Key,
                     DeleteOperation delete => delete.Range.Start,
                     NestedOperation nested => KeyOf(nested.Transaction),
+                    IndexOperation change => change.Map,
                     RangeOperation or ConflictOperation => default,
                     _ => throw new ArgumentOutOfRangeException(nameof(transaction)),
                 }

@@ -29,9 +29,11 @@ internal sealed class KeptRevision
         records = Bytes > mostBytes ? [] : new byte[data + (Count * (sizeof(int) + RecordCodec.HeaderBytes))];
         for (int i = 0, at = 0; at < records.Length; i++)
         {
-            int size = RecordCodec.Size(changes[i]);
+            // A watch needs no indexed values.
+            Change change = changes[i] with { Tail = null };
+            int size = RecordCodec.Size(change);
             BinaryPrimitives.WriteInt32LittleEndian(records.AsSpan(at), size);
-            RecordCodec.Write(changes[i], records.AsSpan(at + sizeof(int), size));
+            RecordCodec.Write(change, records.AsSpan(at + sizeof(int), size));
             at += sizeof(int) + size;
         }
     }

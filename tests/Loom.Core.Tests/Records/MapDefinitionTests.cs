@@ -201,7 +201,7 @@ internal sealed class MapDefinitionTests
             await store.PutAsync(key, new byte[1]);
         }
 
-        PutOperation broken = new("x/r/1"u8.ToArray(), default) { IndexedValues = new byte[] { 0, 9 } };
+        PutOperation broken = new("x/r/1"u8.ToArray(), default) { RequiredIndexes = new byte[] { 0, 9 } };
         Assert.That(() => store.PutAsync(broken), Refused(LoomErrorCode.InvalidRequest));
         Assert.That(() => store.PutAsync("x/r/1", 1), Refused(LoomErrorCode.OutdatedMap));
         await store.DeleteAsync("x/r/1");

@@ -155,6 +155,7 @@ internal static class EtcdError
             or LoomErrorCode.UnreadableRecord
             or LoomErrorCode.Overflow
             or LoomErrorCode.RecordExists
+            or LoomErrorCode.TooManyIndexes
             or LoomErrorCode.OutdatedMap
             or LoomErrorCode.IndexNotBuilt
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),

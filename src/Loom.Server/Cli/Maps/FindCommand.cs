@@ -11,8 +11,7 @@ namespace Loom.Server.Cli.Maps;
 /// <summary>Defines <c>loom map find</c>, which looks records up in an index.</summary>
 internal static class FindCommand
 {
-    /// <summary>The number of records that one call fetches.</summary>
-    private const int BatchRecords = 32;
+    private const int FirstPageRecords = 256;
 
     public static Command Create(CommandLineOptions common)
     {
@@ -35,16 +34,12 @@ internal static class FindCommand
             KeyRange entries = map.Keys.Entries(index.Id, StoredValue(definition, parsed.GetRequiredValue(value)));
             long count = await map.Session.Client.ReadAsync(store =>
                 new RecordPrinter(map, store).PrintAsync(
-                    MatchesAsync(map, store, index.Id, entries, state.Revision),
+                    MatchesAsync(map, store, index, entries, state.Revision),
                     max,
                     new RecordListOutput(state.Revision.Number, More: false)
                 )
             );
-            RangeQuery unknown = new(map.Keys.Unknown(index.Id)) { Revision = state.Revision, Limit = 1 };
-            RangeResult lacking = await map.Session.Client.ReadAsync(store =>
-                store.RangeAsync(unknown, ReadConsistency.AtLeast(state.Revision), map.Token).AsTask()
-            );
-            if (lacking.TotalCount > 0)
+            if (await map.Session.Client.ReadAsync(store => map.DescribeUnknownAsync(store, index)) is { } lacking)
             {
                 throw Incomplete(map, lacking);
             }
@@ -63,43 +58,36 @@ internal static class FindCommand
             ? definition
             : throw new CommandException(
                 ExitCode.Failure,
-                $"the index {index.Name} is not built, so it may lack any record, and only the application can build it",
-                $"start the application, or search all values with grep in the output of: loom map records {ShellWord.Of(map.Name)}",
+                $"the index {index.Name} is not built yet, so it may lack any record",
+                $"wait for its build, or search all values with grep in the output of: loom map records {ShellWord.Of(map.Name)}",
                 LoomError.NameOf(LoomErrorCode.IndexNotBuilt)
             );
 
-    private static CommandException Incomplete(MapSession map, RangeResult lacking) =>
+    private static CommandException Incomplete(MapSession map, string lacking) =>
         new(
             ExitCode.Warning,
-            $"the result may be incomplete. {lacking.TotalCount} records lack an indexed member whose default only the application knows, such as {RecordKeyText.Show(lacking.KeyValues[0].Value.Span)}",
+            $"the result may be incomplete. {lacking}",
             $"search all values with grep in the output of: loom map records {ShellWord.Of(map.Name)}"
         );
 
-    private static async IAsyncEnumerable<KeyValue> MatchesAsync(
+    private static IAsyncEnumerable<KeyValue> MatchesAsync(
         MapSession map,
         ILoomStore store,
-        string index,
+        StoredIndex index,
         KeyRange entries,
         Revision revision
     )
     {
-        Reader reader = new(store);
-        await foreach (KeyValue[] batch in map.ScanAsync(store, entries, revision).Chunk(BatchRecords))
+        // An operator who looks for a damaged record needs the partial result, which the exit code then marks as such.
+        RangeSource source = index.UnknownRecords > 0 ? RangeSource.IndexAsIs : RangeSource.Index;
+        RangeQuery query = new(entries)
         {
-            KeyValue?[] records = await reader.GetManyAsync(
-                batch.Select(entry => map.Keys.Record(entry.Value.Span)),
-                revision,
-                map.Token
-            );
-            foreach (KeyValue? record in records)
-            {
-                yield return record
-                    ?? throw CommandException.Failure(
-                        $"the index {index} has an entry whose record does not exist",
-                        $"let the application build it anew, after: loom map drop-index {ShellWord.Of(map.Name)} {ShellWord.Of(index)}"
-                    );
-            }
-        }
+            Source = source,
+            Revision = revision,
+            Limit = FirstPageRecords,
+        };
+        return Scan.PairsAsync(new(store), query, map.Token)
+            .Select(entry => entry with { Key = map.Keys.Record(index.Definition.Split(entry.Key).Id.Span) });
     }
 
     /// <summary>

@@ -50,15 +50,18 @@ internal static class IndexCommands
             async (_, map) =>
             {
                 MapState state = await map.RequireStateAsync();
+                IndexOutput[] details = await map.Session.Client.ReadAsync(store =>
+                    Task.WhenAll(state.Indexes.Select(index => ExamineAsync(map, store, index)))
+                );
                 if (map.Session.Data.IsJson)
                 {
-                    map.Session.Data.JsonList(state.Indexes.Select(Describe), "indexes");
+                    map.Session.Data.JsonList(details, "indexes");
                     return ExitCode.Ok;
                 }
 
-                foreach (StoredIndex index in state.Indexes)
+                foreach ((StoredIndex index, IndexOutput found) in state.Indexes.Zip(details))
                 {
-                    WriteFacts(map.Session.Data, index);
+                    WriteFacts(map.Session.Data, index, found);
                 }
 
                 if (state.Indexes.Count == 0)
@@ -77,15 +80,10 @@ internal static class IndexCommands
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
             StoredIndex index = map.RequireIndex(await map.RequireStateAsync(), parsed.GetRequiredValue(name));
-            DeleteResult result = await map.Session.Client.WriteAsync(async store =>
-            {
-                DeleteResult dropped = await store.DeleteAsync(
-                    KeyRange.Single(map.Keys.Definition(index.Id)),
-                    map.Token
-                );
-                await SteppedDelete.FinishDropsAsync(store, map.Keys, map.Token);
-                return dropped;
-            });
+            Transaction drop = new([], [IndexOperation.Of(IndexAction.Drop, map.Keys, index.Id)], []);
+            TransactionResult result = await map.Session.Client.WriteAsync(store =>
+                store.TransactAsync(drop, null, map.Token)
+            );
             map.Session.Data.LineOrJson($"OK\t{result.Revision.Number}", new MapChangeOutput(result.Revision.Number));
             map.Session.Note("An application that still has this index will define it again.");
             return ExitCode.Ok;
@@ -96,12 +94,28 @@ internal static class IndexCommands
     {
         await store.ReadBarrierAsync(token);
         List<MapState> maps = [];
-        foreach (string name in (await MapSearch.FindAsync(store, range, int.MaxValue, token)).Names)
+        foreach (string name in await MapSearch.FindAsync(store, range, token))
         {
             maps.Add(await MapState.ReadAsync(store, new MapKeys(name), ReadConsistency.Local, token));
         }
 
         return maps;
+    }
+
+    /// <summary>Describes an index, and names the first records that share a value or whose value is not known.</summary>
+    private static async Task<IndexOutput> ExamineAsync(MapSession map, ILoomStore store, StoredIndex index)
+    {
+        const int Shown = 20;
+        List<string[]> groups = await Duplicates.FindAsync(store, map.Keys, index, map.Token);
+        IEnumerable<string> lines = groups
+            .Take(Shown)
+            .Select(ids => string.Join(" and ", ids.Take(Shown).Select(id => RecordKeyText.Show(KeyText.Bytes(id)))));
+        IndexOutput summary = Describe(index);
+        return summary with
+        {
+            Problem = index.Problem ?? await map.DescribeUnknownAsync(store, index),
+            Duplicates = groups.Count == 0 ? null : string.Join('\n', lines.Prepend(summary.Duplicates)),
+        };
     }
 
     private static string StateOf(StoredIndex index)
@@ -110,18 +124,19 @@ internal static class IndexCommands
         {
             { IsBuilt: false, Problem: not null } => "build failed",
             { IsBuilt: false } => "not built",
+            { Problem: not null } or { UnknownRecords: > 0 } => "queries fail",
             _ => "built",
         };
-        return index.Duplicates is null ? state : state + "; has duplicates";
+        return index.Duplicates == 0 ? state : state + "; has duplicates";
     }
 
-    private static void WriteFacts(DataWriter data, StoredIndex index)
+    private static void WriteFacts(DataWriter data, StoredIndex index, IndexOutput found)
     {
         data.Fact("index", index.Name);
         data.Fact("id", index.Id);
-        data.Fact("holds", OneLine(index.Definition?.ToString()));
+        data.Fact("holds", OneLine(index.Definition.ToString()));
         data.Fact("state", StateOf(index));
-        foreach ((string name, string? text) in new[] { ("problem", index.Problem), ("duplicates", index.Duplicates) })
+        foreach ((string name, string? text) in new[] { ("problem", found.Problem), ("duplicates", found.Duplicates) })
         {
             foreach (string line in text?.Split('\n') ?? [])
             {
@@ -137,11 +152,11 @@ internal static class IndexCommands
         new(
             index.Name,
             index.Id,
-            index.Definition?.Type,
-            IndexDefinition.IsUniqueId(index.Id),
-            index.Definition?.Selector.ToString(),
+            index.Definition.Type,
+            index.Definition.IsUnique,
+            index.Definition.Selector.ToString(),
             index.IsBuilt,
             index.Problem,
-            index.Duplicates
+            index.Duplicates == 0 ? null : $"{index.Duplicates} records repeat a value"
         );
 }

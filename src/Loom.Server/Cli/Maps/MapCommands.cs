@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Maps;
 
@@ -37,7 +38,7 @@ internal static class MapCommands
         return common.SetAction(command, (parsed, session) =>
         {
             string name = parsed.GetRequiredValue(map);
-            return MapSearch.IsName(Encoding.UTF8.GetBytes(name))
+            return MapKeys.IsName(Encoding.UTF8.GetBytes(name))
                 ? action(parsed, new MapSession(session, name))
                 : throw CommandException.Usage($"'{name}' is not a map's name", "loom map list shows the maps");
         });

@@ -93,6 +93,27 @@ internal sealed class MapSession(CommandSession session, string name)
     public IAsyncEnumerable<KeyValue> ScanAsync(ILoomStore store, KeyRange range, Revision revision) =>
         Scan.PairsAsync(new Reader(store), new RangeQuery(range) { Revision = revision, Limit = FirstStepKeys }, Token);
 
+    /// <summary>Says for which records an index has no value, or returns null if it has one for all.</summary>
+    public async Task<string?> DescribeUnknownAsync(ILoomStore store, StoredIndex index)
+    {
+        if (index.UnknownRecords == 0)
+        {
+            return null;
+        }
+
+        RangeQuery query = new(Keys.Unknown(index.Id))
+        {
+            Source = RangeSource.IndexAsIs,
+            KeysOnly = true,
+            Limit = 5,
+        };
+        RangeResult first = await store.RangeAsync(query, ReadConsistency.Local, Token);
+        IEnumerable<string> ids = first.KeyValues.Select(entry =>
+            RecordKeyText.Show(index.Definition.Split(entry.Key).Id.Span)
+        );
+        return $"{index.UnknownRecords} records lack an indexed member whose default only the application knows, or cannot be indexed, such as {string.Join(" and ", ids)}. Put them again, or delete them";
+    }
+
     public string KeyOf(ReadOnlyMemory<byte> record) => RecordKeyText.Show(Keys.IdOf(record).Span);
 
     /// <summary>Applies a write only if the record still has the revision that the operator has read.</summary>

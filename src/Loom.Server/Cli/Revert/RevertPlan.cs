@@ -70,8 +70,6 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     /// </summary>
     public bool HasSeenKeys { get; private set; }
 
-    public IEnumerable<RevertedMap> Maps => maps.Values;
-
     public async Task AddAsync(KeyRange range)
     {
         await foreach (KeyStates key in KeyStates.ReadAsync(range, good, bad, now))
@@ -84,11 +82,9 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
 
             MapPart part = MapKeys.PartOf(key.Key.Span, out int nameLength);
             RevertedMap? map =
-                part == MapPart.None || Backlog.HasKey(key.Key.Span) ? null : await MapAsync(key.Key[..nameLength]);
+                part != MapPart.Record || Backlog.HasKey(key.Key.Span) ? null : await MapAsync(key.Key[..nameLength]);
 
-            // Of a map, revert only the records. The store writes the index entries itself, and the definitions belong
-            // to the application.
-            if ((map is null || part == MapPart.Record) && !IsBookkeeping(key))
+            if (!IsBookkeeping(key, part))
             {
                 await AddAsync(key, map);
             }
@@ -99,11 +95,12 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
 
     /// <summary>
     /// Returns whether a key is Loom's bookkeeping for a map, which is not reverted. The key <c>.version</c>, which
-    /// marks that the map has records of later versions, must outlive every such record. The keys under
-    /// <c>.processes</c> describe the present.
+    /// marks that the map has records of later versions, must outlive every such record. Fill keys, which have no
+    /// value, belong to the build of an index.
     /// </summary>
-    private static bool IsBookkeeping(KeyStates key) =>
-        (key.Good is null && key.Key.Span.EndsWith("/.version"u8)) || key.Key.Span.IndexOf("/.processes/"u8) >= 0;
+    private static bool IsBookkeeping(KeyStates key, MapPart part) =>
+        (key.Good is null && key.Key.Span.EndsWith("/.version"u8))
+        || (part == MapPart.Fill && (key.Good ?? key.Now) is null or { Value.IsEmpty: true });
 
     private static RevertAction ActionFor(KeyStates key)
     {
@@ -191,7 +188,7 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
         string id = Convert.ToHexString(name.Span);
         if (!maps.TryGetValue(id, out RevertedMap? map))
         {
-            map = await RevertedMap.ReadAsync(new MapKeys(name), good, now);
+            map = await RevertedMap.ReadAsync(new MapKeys(name), now);
             maps[id] = map;
         }
 

@@ -45,11 +45,6 @@ internal sealed class RevertRun(ILoomStore store, ProgressLine progress, Cancell
 
     public async Task ApplyAsync(RevertPlan plan)
     {
-        foreach (Transaction definitions in plan.Maps.Select(map => map.Definitions).OfType<Transaction>())
-        {
-            await store.TransactAsync(definitions, null, token);
-        }
-
         foreach (RevertWrite[] batch in Batches(plan.Writes.ReadAll()))
         {
             await ApplyAsync(batch);

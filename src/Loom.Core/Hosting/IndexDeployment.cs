@@ -1,0 +1,164 @@
+using System.Globalization;
+using System.Threading.Channels;
+using Loom.Store.Diagnostics;
+using Loom.Store.Locks;
+using Loom.Store.Model;
+using Loom.Store.Records;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Hosting;
+
+/// <summary>Brings the store's indexes in line with one declared map, once after the host has started (rule X7).</summary>
+/// <remarks>
+/// It defines the map's indexes, which the store then builds. It checks them against this application's code, unless a
+/// process with the same version of the map has done that. And it drops those that the map has removed or replaced.
+/// An index that is dropped later is defined again by the first call that needs it.
+/// </remarks>
+internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger? log)
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
+
+    private readonly IndexDefinitions definitions = new(store, map);
+    private readonly Dictionary<IndexLayout, IndexVerifier> verifiers = [];
+    private readonly List<IndexLayout> unfinished = [.. map.All];
+    private readonly HashSet<string> reported = [];
+
+    // The indexes to drop. They are chosen once, because one that is defined later belongs to a later release.
+    private List<StoredIndex>? retired;
+
+    /// <summary>Works until all is done. It logs errors and retries, and throws only after the token is cancelled.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        string? lastError = null;
+        for (int round = 1; ; round++)
+        {
+            try
+            {
+                if (await TryFinishAsync(stopping).ConfigureAwait(false))
+                {
+                    return;
+                }
+            }
+            catch (Exception error) when (!stopping.IsCancellationRequested)
+            {
+                if (error.Message != lastError)
+                {
+                    log?.LogWarning(
+                        StoreEvents.IndexWorkFailed,
+                        "The indexes of the map {Map} could not be set up. This is tried again: {Message}",
+                        map.Name,
+                        error.Message
+                    );
+                }
+
+                lastError = error.Message;
+            }
+
+            await Task.Delay(Retries.Doubled(FirstPause, round), stopping).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<bool> TryFinishAsync(CancellationToken ct)
+    {
+        retired ??= await BeginAsync(ct).ConfigureAwait(false);
+        StoredIndex[] stored = await definitions.DefineMissingAsync(ct).ConfigureAwait(false);
+        foreach (IndexLayout own in unfinished.ToArray())
+        {
+            if (own.In(stored) is { } state && await TryFinishAsync(own, state, ct).ConfigureAwait(false))
+            {
+                unfinished.Remove(own);
+            }
+        }
+
+        // The check of the records may have taken long, and a drop must go by the newest use.
+        stored = retired.Count == 0 ? stored : await definitions.ReadAsync(ct).ConfigureAwait(false);
+        foreach (StoredIndex old in retired.ToArray())
+        {
+            StoredIndex? now = Array.Find(stored, one => one.Id == old.Id);
+            if (now is null || await definitions.TryRetireAsync(now, stored, ct).ConfigureAwait(false))
+            {
+                retired.Remove(old);
+            }
+        }
+
+        return unfinished.Count + retired.Count == 0;
+    }
+
+    /// <summary>Starts the checks that are due, and returns the indexes to drop.</summary>
+    private async Task<List<StoredIndex>> BeginAsync(CancellationToken ct)
+    {
+        StoredIndex[] stored = await definitions.ReadAsync(ct).ConfigureAwait(false);
+        foreach (IndexLayout own in map.All)
+        {
+            if (own.In(stored) is not { Problem: null } known || known.VerifiedVersion != map.Version)
+            {
+                // Code that changes a value mostly does so in each record. So one page comes before a new index is defined.
+                verifiers[own] = new(store, map, own);
+                await verifiers[own].TryPageAsync(ct).ConfigureAwait(false);
+            }
+        }
+
+        return [.. stored.Where(map.Retires)];
+    }
+
+    private async Task<bool> TryFinishAsync(IndexLayout own, StoredIndex state, CancellationToken ct)
+    {
+        IndexVerifier? verifier = verifiers.GetValueOrDefault(own);
+        await (verifier?.RunAsync(ct) ?? Task.CompletedTask).ConfigureAwait(false);
+
+        // Until the build has ended, the index's problem in the catalog is that of the build.
+        if (!state.IsBuilt)
+        {
+            return false;
+        }
+
+        if (own.Mismatch is { } mismatch)
+        {
+            await ReportAsync(own, mismatch, ct).ConfigureAwait(false);
+            return false;
+        }
+
+        if (await Duplicates.FindAsync(store, map.Keys, state, ct).ConfigureAwait(false) is { Count: > 0 } groups)
+        {
+            log?.LogError(
+                StoreEvents.IndexHasDuplicates,
+                "{Message}",
+                IndexErrors.HasDuplicates(map, own, groups).Message
+            );
+        }
+
+        if (verifier is not null)
+        {
+            await NoteAsync(map.Verified(own), ct).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    private async Task ReportAsync(IndexLayout own, string mismatch, CancellationToken ct)
+    {
+        if (reported.Add(own.Id))
+        {
+            log?.LogError(
+                StoreEvents.IndexNotBuilt,
+                "This application cannot use the index {Index} of the map {Map}. That is checked again: {Message}",
+                own.Name,
+                map.Name,
+                mismatch
+            );
+            await NoteAsync(IndexOperation.Problem(map.Keys, own.Id, mismatch), ct).ConfigureAwait(false);
+        }
+    }
+
+    private async Task NoteAsync(IndexOperation note, CancellationToken ct)
+    {
+        try
+        {
+            await definitions.ChangeAsync(note, ct).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
+        {
+            // A service that may only read the map needs no note. It checks the records again at its next start.
+        }
+    }
+}

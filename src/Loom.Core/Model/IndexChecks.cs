@@ -1,0 +1,88 @@
+namespace Loom.Store.Model;
+
+/// <summary>The part of <see cref="OperationChecks"/> for requests that name secondary indexes.</summary>
+internal static class IndexChecks
+{
+    private const int MaxNameBytes = 1024;
+    private const int MaxTextBytes = 64 << 10;
+    private const int MaxRequired = 64;
+
+    private static readonly RequestError NoRead = new(
+        LoomErrorCode.InvalidRequest,
+        "a read of an index must stay inside that index, follow its order, and be no part of a write"
+    );
+    private static readonly RequestError NoChange = new(
+        LoomErrorCode.InvalidRequest,
+        "a change of indexes needs a transaction of its own, a map whose name has up to 1,024 bytes, and a definition of up to 64 KiB"
+    );
+
+    public static RequestError? Check(RangeQuery query) =>
+        query.Source == RangeSource.Keys
+        || (
+            query is { SortTarget: SortTarget.Key, IsFiltered: false, Range.IsSingle: false }
+            && (query.Source == RangeSource.Catalog || MapKeys.IndexOf(query.Range) is not null)
+        )
+            ? null
+            : NoRead;
+
+    public static RequestError? Check(Compare compare) =>
+        compare.Source == RangeSource.Keys
+        || (
+            (compare.Target, compare.Operator)
+                is
+                    (CompareTarget.Count, CompareOperator.Equal)
+                    or
+                    (CompareTarget.Mod, CompareOperator.Less)
+            && compare.Source != RangeSource.Catalog
+            && MapKeys.IndexOf(compare.Range) is not null
+        )
+            ? null
+            : NoRead;
+
+    /// <summary>Checks the operations of a whole request, of which at least one reads or changes an index.</summary>
+    public static RequestError? Check(Transaction request)
+    {
+        if (request.Success is not [IndexOperation first, ..])
+        {
+            return request.IsReadOnly ? null : NoRead;
+        }
+
+        return
+            request.Failure.Count == 0
+            && request.Success.All(one => one is IndexOperation change && IsValid(change, first))
+            ? null
+            : NoChange;
+    }
+
+    /// <summary>Returns whether a put is that of a record, and its list of required indexes is well formed.</summary>
+    public static bool HasValidRequirements(PutOperation put)
+    {
+        PackedParts ids = new(put.RequiredIndexes);
+        for (int count = 0; count < MaxRequired && ids.MoveNext(); count++)
+        {
+            // Only the framing is checked.
+        }
+
+        return ids.IsAtEnd && MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record;
+    }
+
+    private static bool IsValid(IndexOperation change, IndexOperation first)
+    {
+        if (
+            change.Action != first.Action
+            || Math.Max(change.Map.Length, change.Index.Length) > MaxNameBytes
+            || change.Text.Length > MaxTextBytes
+            || !MapKeys.IsName(change.Map)
+        )
+        {
+            return false;
+        }
+
+        // One command builds one index, because a step counts a record's other values only as far as they are installed.
+        return change.Action != IndexAction.Build
+            || (
+                change.Index.Span.SequenceEqual(first.Index.Span)
+                && new MapKeys(change.Map).Records.Covers(change.Records)
+            );
+    }
+}

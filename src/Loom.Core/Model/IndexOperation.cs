@@ -1,0 +1,65 @@
+using System.Text;
+
+namespace Loom.Store.Model;
+
+/// <summary>What an <see cref="IndexOperation"/> does. These numbers are stored in the log.</summary>
+internal enum IndexAction : byte
+{
+    /// <summary>Adds the index whose definition is the text. The store then builds it.</summary>
+    Define = 0,
+
+    /// <summary>Removes the index at once, however large it is.</summary>
+    Drop = 1,
+
+    /// <summary>Indexes some of the records that are older than the index.</summary>
+    Build = 2,
+
+    /// <summary>Deletes the next fill keys that dropped indexes of the map have left.</summary>
+    Sweep = 3,
+
+    /// <summary>Sets <see cref="StoredIndex.UsedAt"/> to the date of the command.</summary>
+    NoteUse = 4,
+
+    /// <summary>Sets <see cref="StoredIndex.Problem"/> to the text.</summary>
+    NoteProblem = 5,
+
+    /// <summary>Sets <see cref="StoredIndex.VerifiedVersion"/>, and clears the problem.</summary>
+    NoteVerified = 6,
+}
+
+/// <summary>
+/// Changes the store's catalog of indexes (rule X7). It travels in a transaction, so it can have conditions. That
+/// transaction may hold only such operations, all with the same action.
+/// </summary>
+/// <param name="Action">What to do.</param>
+/// <param name="Map">The name of the map in UTF-8.</param>
+/// <param name="Index">The <see cref="IndexDefinition.Id"/> in UTF-8.</param>
+internal sealed record IndexOperation(IndexAction Action, ReadOnlyMemory<byte> Map, ReadOnlyMemory<byte> Index)
+    : Operation
+{
+    private const int MaxProblemChars = 1500;
+
+    /// <summary>The definition or the problem, in UTF-8.</summary>
+    public ReadOnlyMemory<byte> Text { get; init; }
+
+    /// <summary>The keys of the records that a step of a build indexes.</summary>
+    public KeyRange Records { get; init; }
+
+    /// <summary>The version of the map that has verified the index.</summary>
+    public int Version { get; init; }
+
+    public static IndexOperation Of(IndexAction action, MapKeys map, string id) =>
+        new(action, map.Name, Encoding.UTF8.GetBytes(id));
+
+    public static IndexOperation Define(MapKeys map, IndexDefinition definition) =>
+        Of(IndexAction.Define, map, definition.Id) with
+        {
+            Text = definition.Write(),
+        };
+
+    public static IndexOperation Problem(MapKeys map, string id, string text) =>
+        Of(IndexAction.NoteProblem, map, id) with
+        {
+            Text = Encoding.UTF8.GetBytes(text[..Math.Min(text.Length, MaxProblemChars)]),
+        };
+}

@@ -1,0 +1,177 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>Builds new indexes and deletes the fill keys of dropped ones, while this member leads (rule X7).</summary>
+/// <remarks>
+/// It only chooses the next records, and proposes one small step at a time. Apply does the work and keeps the progress in
+/// the catalog, so the next leader continues where this one has stopped.
+/// </remarks>
+/// <param name="node">The replica's Raft node.</param>
+/// <param name="machine">The replica's state machine.</param>
+/// <param name="propose">Proposes a command, with the checks of space and of damaged values that any write gets.</param>
+/// <param name="log">Is told when a build ends or cannot go on.</param>
+/// <param name="stop">Is cancelled when the store closes.</param>
+internal sealed class IndexBuilds(
+    IRaftNode node,
+    LoomStateMachine machine,
+    Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
+    ILogger log,
+    CancellationToken stop
+)
+{
+    // Other writes wait while a step is applied. One of this size takes a few milliseconds.
+    private const int StepRecords = 256;
+    private const int StepBytes = 256 << 10;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
+
+    private readonly Lock gate = new();
+    private bool isRunning;
+
+    // The last catalog that was found to need no work.
+    private volatile Catalog finished = Catalog.Empty;
+
+    /// <summary>A task that completes when no step is under way.</summary>
+    public Task UnderWay { get; private set; } = Task.CompletedTask;
+
+    private Catalog Current => machine.Index.Secondary.Published;
+
+    /// <summary>Starts the work in the background, if there may be any. Any thread may call it.</summary>
+    public void Wake()
+    {
+        lock (gate)
+        {
+            if (isRunning || Current == finished || stop.IsCancellationRequested)
+            {
+                return;
+            }
+
+            isRunning = true;
+
+            // The work belongs to no caller, so it must not carry the trace of one.
+            using (ExecutionContext.SuppressFlow())
+            {
+                UnderWay = Task.Run(RunAsync, CancellationToken.None);
+            }
+        }
+    }
+
+    private async Task RunAsync()
+    {
+        while (NextRound() is { } work)
+        {
+            bool hasAdvanced = work.Length == 0;
+            foreach (CatalogIndex index in work)
+            {
+                hasAdvanced |= await TryStepAsync(index).ConfigureAwait(false);
+            }
+
+            await Task.Delay(hasAdvanced ? TimeSpan.Zero : RetryAfter, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Returns the indexes that need a step, or null if this task must end.</summary>
+    private CatalogIndex[]? NextRound()
+    {
+        RaftNodeStatus raft = node.Status;
+        bool leads = raft is { NoQuorum: false, Failure: null } && raft.Leader == raft.MemberId;
+        Catalog catalog = Current;
+        CatalogIndex[] work = Array.FindAll(catalog.All, static index => index.IsDropped || !index.IsBuilt);
+        lock (gate)
+        {
+            // A change that comes after this test finds the task ended, and starts another.
+            finished = work.Length == 0 ? catalog : Catalog.Empty;
+            isRunning = leads && Current != finished && !stop.IsCancellationRequested;
+            return isRunning ? work : null;
+        }
+    }
+
+    private async Task<bool> TryStepAsync(CatalogIndex index)
+    {
+        try
+        {
+            stop.ThrowIfCancellationRequested();
+            if (!index.IsDropped)
+            {
+                return await TryBuildAsync(index, index.Problem.Length > 0 ? 1 : StepRecords).ConfigureAwait(false);
+            }
+
+            await ProposeAsync(new(IndexAction.Sweep, index.Map.Name, default)).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
+        {
+            log.LogDebug(StoreEvents.MaintenanceRetried, exception, "A step for an index will be tried again");
+            return false;
+        }
+    }
+
+    private async Task<bool> TryBuildAsync(CatalogIndex index, int records)
+    {
+        KeyPage page = new(records, StepBytes);
+        machine.Current.View.Visit(index.Unbuilt, 0, ref page);
+        try
+        {
+            await ProposeAsync(
+                    new(IndexAction.Build, index.Map.Name, index.IdBytes) { Records = page.Within(index.Unbuilt) }
+                )
+                .ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (NeedsOperator(refusal.Code) && records > 1)
+        {
+            return await TryBuildAsync(index, records / 4).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (NeedsOperator(refusal.Code))
+        {
+            await ReportAsync(index, refusal).ConfigureAwait(false);
+            return false;
+        }
+
+        if (page.Next is null)
+        {
+            log.LogInformation(
+                StoreEvents.IndexBuilt,
+                "The index {Index} of the map {Map} is built.",
+                index.Definition.Name,
+                PrintableKey.Escape(index.Map.Name)
+            );
+        }
+
+        return true;
+    }
+
+    private static bool NeedsOperator(LoomErrorCode code) =>
+        Refusals.AsksForLess(code)
+        || code is LoomErrorCode.NoSpace or LoomErrorCode.Corruption or LoomErrorCode.TooManyIndexes;
+
+    /// <summary>Logs once why a build has stopped, and stores that where queries and the doctor find it.</summary>
+    private async Task ReportAsync(CatalogIndex index, LoomException refusal)
+    {
+        if (index.Problem.Length > 0)
+        {
+            return;
+        }
+
+        string problem =
+            $"{refusal.Text} The build then goes on by itself, at the first record from \"{PrintableKey.Escape(index.Unbuilt.Start)}\".";
+        await ProposeAsync(IndexOperation.Problem(index.Map, index.Id, problem)).ConfigureAwait(false);
+        log.LogError(
+            StoreEvents.IndexNotBuilt,
+            "The index {Index} of the map {Map} cannot be built: {Message}",
+            index.Definition.Name,
+            PrintableKey.Escape(index.Map.Name),
+            problem
+        );
+    }
+
+    private ValueTask<ProposalResult> ProposeAsync(IndexOperation step) =>
+        propose(new TransactionCommand(new([], [step], [])), stop);
+}

@@ -1,0 +1,53 @@
+using System.Text;
+using Loom.Store.Model;
+
+namespace Loom.Store.Mvcc;
+
+/// <summary>One secondary index in the <see cref="Catalog"/>. It is immutable, and the same on every replica.</summary>
+/// <param name="Map">The map.</param>
+/// <param name="Slot">The number that stands for the index in tails and fill keys. A later index may get it again.</param>
+/// <param name="Json">The definition, as its caller has sent it.</param>
+/// <param name="Definition">The same definition, parsed.</param>
+/// <param name="DefinedAt">The store's revision when the index was defined. Each later version of a record has its values
+/// in its tail. In an older tail, the slot belongs to an index that was dropped.</param>
+internal sealed record CatalogIndex(MapKeys Map, byte Slot, byte[] Json, IndexDefinition Definition, long DefinedAt)
+{
+    public string Id { get; } = Definition.IdOf(Json);
+
+    public byte[] IdBytes => field ??= Encoding.UTF8.GetBytes(Id);
+
+    /// <summary>The start of the positions of its entries (<see cref="MapKeys"/>).</summary>
+    public byte[] EntryPrefix => field ??= Map.EntryPrefix(Id);
+
+    /// <summary>The keys that carry the values of the records which were last put before the index was defined.</summary>
+    public KeyRange FillKeys { get; } = Map.FillKeys(Slot);
+
+    /// <summary>The records that the build has not reached yet. It has no meaning once the index is built.</summary>
+    public KeyRange Unbuilt { get; init; }
+
+    /// <summary>The first revision at which every record has its entries, or 0 during the build.</summary>
+    public long BuiltAt { get; init; }
+
+    public bool IsBuilt => BuiltAt > 0;
+
+    /// <summary>Whether the index is dropped, and holds its slot only until its fill keys are deleted.</summary>
+    public bool IsDropped { get; init; }
+
+    /// <inheritdoc cref="StoredIndex.UsedAt"/>
+    public long UsedAt { get; init; }
+
+    /// <inheritdoc cref="StoredIndex.VerifiedVersion"/>
+    public int VerifiedVersion { get; init; }
+
+    /// <summary>The UTF-8 bytes of <see cref="StoredIndex.Problem"/>, or none.</summary>
+    public byte[] Problem { get; init; } = [];
+
+    /// <summary>This replica's entries. It is null once the index is dropped, and in a catalog that was only decoded.</summary>
+    public IndexEntries? Entries { get; init; }
+
+    /// <summary>The bytes that the index counts towards <see cref="Catalog.MaxBytes"/>.</summary>
+    public int Bytes =>
+        256 + Map.Name.Length + Json.Length + Problem.Length + Unbuilt.Start.Length + Unbuilt.End.Length;
+
+    public byte[] FillKey(ReadOnlySpan<byte> id) => [.. FillKeys.Start.Span, .. id];
+}

@@ -1,0 +1,86 @@
+using System.Buffers;
+
+namespace Loom.Store.Mvcc;
+
+/// <summary>
+/// What the entry trees of one replica share: their version, their readers, and the nodes that wait to be reused. They are
+/// copied on write and published as the tree of the <see cref="KeyIndex"/> is.
+/// </summary>
+internal sealed class EntryArena
+{
+    // The pools hold at most 2 MiB of leaves and 0.8 MiB of branches.
+    private const int PooledLeaves = 1024;
+    private const int PooledBranches = 512;
+
+    private readonly KeyIndexReaders readers = new();
+    private readonly KeyNodePool<EntryLeaf> leaves = new(PooledLeaves);
+    private KeyNodePool<EntryBranch> branches = new(PooledBranches);
+    private long published = 1;
+
+    /// <summary>The version that the writer is building.</summary>
+    public long Building => published + 1;
+
+    /// <summary>The trees that have changed since they were published.</summary>
+    public List<EntryTree> Changed { get; } = [];
+
+    /// <summary>The memory of all trees. Any thread may read it.</summary>
+    public long Bytes { get; set; }
+
+    /// <summary>The buffer in which the writer encodes the next content of a leaf.</summary>
+    public ArrayBufferWriter<byte> Draft { get; } = new();
+
+    /// <inheritdoc cref="KeyIndexReaders.Enter"/>
+    public ref long Enter() => ref readers.Enter(Volatile.Read(ref published));
+
+    /// <summary>Returns a leaf that the writer may fill in place of this one.</summary>
+    public EntryLeaf Replace(EntryLeaf leaf)
+    {
+        if (leaf.Generation == Building)
+        {
+            return leaf;
+        }
+
+        bool isPooled = leaf.Entries.Length <= EntryLeaf.FullBytes;
+        EntryLeaf own = (isPooled ? leaves.Exchange(leaf, Building) : null) ?? new();
+        own.Generation = Building;
+        return own;
+    }
+
+    /// <summary>Returns this branch if the writer may change it, and otherwise a copy.</summary>
+    public EntryBranch Own(EntryBranch branch)
+    {
+        if (branch.Generation == Building)
+        {
+            return branch;
+        }
+
+        EntryBranch own = branches.Exchange(branch, Building) ?? new();
+        own.Generation = Building;
+        own.Children.Clear();
+        own.Children.AddRange(branch.Children);
+        return own;
+    }
+
+    /// <summary>Leaves a tree to the garbage collector. Pooled branches go too, because they may refer to it.</summary>
+    public void Release(EntryTree tree)
+    {
+        Bytes -= tree.Bytes;
+        branches = new(PooledBranches);
+    }
+
+    /// <summary>Shows all changes to readers, and frees the replaced nodes that no reader can reach.</summary>
+    public void Publish()
+    {
+        if (Changed.Count == 0)
+        {
+            return;
+        }
+
+        Changed.ForEach(static tree => tree.Publish());
+        Changed.Clear();
+        Volatile.Write(ref published, Building);
+        long oldest = readers.Oldest(published);
+        leaves.Reclaim(oldest);
+        branches.Reclaim(oldest);
+    }
+}

@@ -1,0 +1,56 @@
+using Loom.Raft;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.State;
+
+/// <summary>Encodes the <see cref="Catalog"/> for checkpoints, snapshots and backups. Entries are never stored.</summary>
+/// <remarks>
+/// Numbers are little-endian, and each string of bytes follows its length:
+/// <code>
+/// number of indexes, and for each: map | u8 slot | definition | i64 defined at | start and end of the unbuilt records
+///                                  i64 built at | u8 is dropped | i64 used at | i32 verified version | problem
+/// </code>
+/// </remarks>
+internal static class CatalogCodec
+{
+    private const int MinIndexBytes = 50;
+
+    public static void Write(WireWriter writer, CatalogIndex[] indexes) => writer.List(indexes, Write);
+
+    public static Catalog Read(ref WireReader reader) =>
+        reader.List(MinIndexBytes, ReadIndex).Aggregate(Catalog.Empty, static (catalog, index) => catalog.With(index));
+
+    private static void Write(WireWriter writer, CatalogIndex index)
+    {
+        writer.Blob(index.Map.Name.Span);
+        writer.Byte(index.Slot);
+        writer.Blob(index.Json);
+        writer.Int64(index.DefinedAt);
+        writer.Blob(index.Unbuilt.Start.Span);
+        writer.Blob(index.Unbuilt.End.Span);
+        writer.Int64(index.BuiltAt);
+        writer.Bool(index.IsDropped);
+        writer.Int64(index.UsedAt);
+        writer.Int32(index.VerifiedVersion);
+        writer.Blob(index.Problem);
+    }
+
+    private static CatalogIndex ReadIndex(ref WireReader reader)
+    {
+        MapKeys map = new(reader.Blob().ToArray());
+        byte slot = reader.Byte();
+        byte[] json = reader.Blob().ToArray();
+        IndexDefinition definition = IndexDefinition.Read(json)
+            ?? throw StateErrors.Damaged("The catalog of indexes", "a definition cannot be read");
+        return new(map, slot, json, definition, DefinedAt: reader.Int64())
+        {
+            Unbuilt = new(reader.Blob().ToArray(), reader.Blob().ToArray()),
+            BuiltAt = reader.Int64(),
+            IsDropped = reader.Bool(),
+            UsedAt = reader.Int64(),
+            VerifiedVersion = reader.Int32(),
+            Problem = reader.Blob().ToArray(),
+        };
+    }
+}
