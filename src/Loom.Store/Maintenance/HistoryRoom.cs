@@ -119,7 +119,8 @@ internal sealed class HistoryRoom(
     /// The estimated bytes of memory that one version of a key takes in the key index. The index's large arrays never
     /// shrink, so their size is divided by the highest number of versions so far.
     /// </summary>
-    private double BytesOfVersion => ((double)machine.Current.Index.SlabBytes / mostVersions) + VersionBytes;
+    private double BytesOfVersion =>
+        ((double)machine.Current.Index.SlabBytes / Math.Max(mostVersions, machine.Current.Versions)) + VersionBytes;
 
     /// <summary>The full budget of a write that this replica proposes now. Any thread may read it.</summary>
     public WorkBudget WriteBudget
@@ -154,6 +155,20 @@ internal sealed class HistoryRoom(
     /// </summary>
     public bool Fits(long bytes) =>
         QuotaBytes is var quota && (quota <= 0 || machine.Current.InUseBytes + bytes < quota);
+
+    /// <summary>
+    /// Returns whether the live data leaves a tenth of the quota and of the memory for keys. Work that the store starts by
+    /// itself must stop here, so that it never makes the application's puts fail. Any thread may call it.
+    /// </summary>
+    public bool HasSpareRoom()
+    {
+        const double Share = 0.9;
+        StateGeneration state = machine.Current;
+
+        return (QuotaBytes <= 0 || state.InUseBytes - state.HistoryBytes < Share * QuotaBytes)
+            && state.Index.LiveKeys * BytesOfVersion < Share * RoomForIndex(LargestShareOfMemory)
+            && state.Index.KeyBytes < Share * RoomForIndex(KeyShareOfMemory);
+    }
 
     /// <summary>Starts a compaction if the memory or the quota needs one. Call it from one thread.</summary>
     /// <param name="raft">The status of this replica. Each member compacts for its own memory. An observer does not,

@@ -15,12 +15,14 @@ namespace Loom.Store.Maintenance;
 /// </remarks>
 /// <param name="node">The replica's Raft node.</param>
 /// <param name="machine">The replica's state machine.</param>
+/// <param name="room">Knows how full the store is.</param>
 /// <param name="propose">Proposes a command, with the checks of space and of damaged values that any write gets.</param>
 /// <param name="log">Is told when a build ends or cannot go on.</param>
 /// <param name="stop">Is cancelled when the store closes.</param>
 internal sealed class IndexBuilds(
     IRaftNode node,
     LoomStateMachine machine,
+    HistoryRoom room,
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
     ILogger log,
     CancellationToken stop
@@ -29,6 +31,9 @@ internal sealed class IndexBuilds(
     // Other writes wait while a step is applied. One of this size takes a few milliseconds.
     private const int StepRecords = 256;
     private const int StepBytes = 256 << 10;
+
+    private const string NoRoom =
+        "The data takes nine tenths of the quota, or of the leader's memory for keys, and the rest is kept for the application's writes. Delete data, give the members more memory, or run: loom config set quota SIZE.";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
@@ -116,6 +121,12 @@ internal sealed class IndexBuilds(
 
     private async Task<bool> TryBuildAsync(CatalogIndex index, int records)
     {
+        if (!room.HasSpareRoom())
+        {
+            await ReportAsync(index, NoRoom).ConfigureAwait(false);
+            return false;
+        }
+
         KeyPage page = new(records, StepBytes);
         machine.Current.View.Visit(index.Unbuilt, 0, ref page);
         try
@@ -131,7 +142,7 @@ internal sealed class IndexBuilds(
         }
         catch (LoomException refusal) when (NeedsOperator(refusal.Code))
         {
-            await ReportAsync(index, refusal).ConfigureAwait(false);
+            await ReportAsync(index, refusal.Text).ConfigureAwait(false);
             return false;
         }
 
@@ -153,7 +164,7 @@ internal sealed class IndexBuilds(
         || code is LoomErrorCode.NoSpace or LoomErrorCode.Corruption or LoomErrorCode.TooManyIndexes;
 
     /// <summary>Logs once why a build has stopped, and stores that where queries and the doctor find it.</summary>
-    private async Task ReportAsync(CatalogIndex index, LoomException refusal)
+    private async Task ReportAsync(CatalogIndex index, string reason)
     {
         if (index.Problem.Length > 0)
         {
@@ -161,7 +172,7 @@ internal sealed class IndexBuilds(
         }
 
         string problem =
-            $"{refusal.Text} The build then goes on by itself, at the first record from \"{PrintableKey.Escape(index.Unbuilt.Start)}\".";
+            $"{reason} The build then goes on by itself, at the first record from \"{PrintableKey.Escape(index.Unbuilt.Start)}\".";
         await ProposeAsync(IndexOperation.Problem(index.Map, index.Id, problem)).ConfigureAwait(false);
         log.LogError(
             StoreEvents.IndexNotBuilt,

@@ -118,7 +118,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         Notes = new AuditNotes(node, propose, time, dropped);
         ending = closing.Token;
         indexUse = new IndexUse(machine, propose, dropped);
-        builds = new IndexBuilds(node, machine, write, log, ending);
+        builds = new IndexBuilds(node, machine, history, write, log, ending);
 
         // Even an idle member must check the tokens six times within their TTL.
         long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);

@@ -20,9 +20,12 @@ internal sealed class Application(IHost host) : IAsyncDisposable
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton(declare).AddLoom().AddMap<Users>().Services.UseSuiteStore(process);
         IHost host = builder.Build();
-        int others = ProcessesOf(process.Store);
         await host.StartAsync();
-        await Wait.UntilAsync(() => ProcessesOf(process.Store) > others, "the process has announced itself");
+        Users users = host.Services.GetRequiredService<Users>();
+        await Wait.UntilAsync(
+            () => users.Layout.Indexes.All.All(own => own.In(IndexesOf(process.Store)) is not null),
+            "its indexes are defined"
+        );
         return new(host);
     }
 
@@ -30,11 +33,7 @@ internal sealed class Application(IHost host) : IAsyncDisposable
     public static Task UntilIndexesAsync(ILoomStore store, params string[] expected) =>
         Wait.UntilAsync(() => Describe(store).SequenceEqual(expected), () => string.Join(", ", Describe(store)));
 
-    public static StoredIndex[] IndexesOf(ILoomStore store)
-    {
-        MapKeys keys = new("users");
-        return StoredIndex.ReadAll(keys, store.Local().Range(keys.IndexStates).KeyValues);
-    }
+    public static StoredIndex[] IndexesOf(ILoomStore store) => store.Local().IndexesOf("users");
 
     public async ValueTask DisposeAsync()
     {
@@ -45,9 +44,6 @@ internal sealed class Application(IHost host) : IAsyncDisposable
             host.Dispose();
         }
     }
-
-    private static int ProcessesOf(ILoomStore store) =>
-        store.Local().Range(new MapKeys("users").Processes).KeyValues.Count;
 
     private static IEnumerable<string> Describe(ILoomStore store) =>
         IndexesOf(store).Select(one => $"{one.Name}{(one.IsBuilt ? " built" : "")}").Order();

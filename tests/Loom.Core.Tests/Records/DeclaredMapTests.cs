@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -88,11 +89,11 @@ internal sealed class DeclaredMapTests
         Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
 
         await old.DisposeAsync();
-        await UntilIndexesAsync(test.Store, "age built");
+        await UntilDroppedAsync(test, "age built");
 
         // The other index may belong to a service that is only restarting.
         await test.AdvanceAsync(TimeSpan.FromDays(90));
-        await new IndexDefinitions(test.Store, next.Users.Layout.Indexes).SynchronizeAsync(default);
+        await new Loom.Store.Hosting.IndexDeployment(test.Store, next.Users.Layout.Indexes, null).RunAsync(default);
         await next.Users.PutAsync(3, new User("bob", 2));
         Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(3));
     }
@@ -116,27 +117,28 @@ internal sealed class DeclaredMapTests
         Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
 
         await old.DisposeAsync();
-        await UntilIndexesAsync(test.Store, "age built", "email built");
+        await UntilDroppedAsync(test, "age built", "email built");
     }
 
     [Test]
-    public async Task The_application_reports_a_duplicate_that_is_older_than_the_index()
+    public async Task The_store_counts_a_duplicate_that_is_older_than_the_index()
     {
         await using SuiteStore test = new();
         await test.Store.Map<int, User>("users").PutAsync(1, new User("ann", 1));
         await test.Store.CorrectAsync("users", 2, """{"Email":"ann","Age":2}""");
         await using Application app = await StartAsync(test.StartProcess(), Both);
         await Wait.UntilAsync(
-            () => IndexesOf(test.Store).Any(index => index.Duplicates is not null),
+            () => IndexesOf(test.Store).Any(index => index.Duplicates == 1),
             "the duplicate is noted"
         );
 
         await test.Store.CorrectAsync("users", 2, """{"Email":"bob","Age":2}""");
         await Wait.UntilAsync(() => test.Store.Entries("users").Contains("email=bob"), "the record is indexed");
+        Assert.That(IndexesOf(test.Store).Sum(index => index.Duplicates), Is.Zero);
     }
 
     [Test]
-    public async Task A_build_that_cannot_end_tells_each_query_why()
+    public async Task A_record_that_a_build_cannot_read_fails_each_query_until_it_is_put_again()
     {
         await using SuiteStore test = new();
         await test.Store.PutAsync(RecordKey("users", 7), "no user");
@@ -149,16 +151,87 @@ internal sealed class DeclaredMapTests
             Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains(RecordKey("users", 7))
         );
         await app.Users.PutAsync(7, new User("ann", 1));
+        Assert.That(await app.Users.ByAge.EqualTo(3).KeysAsync(), Is.EqualTo([7]));
     }
 
     [Test]
-    public async Task A_process_whose_lease_has_ended_announces_itself_again()
+    public async Task A_server_whose_indexes_were_dropped_has_them_built_again([Values] bool writesFirst)
     {
         await using SuiteStore test = new();
         await using Application app = await StartAsync(test.StartProcess(), Both);
-        string[] before = test.Store.RawKeys("users/.processes/");
-        await test.AdvanceAsync(TimeSpan.FromDays(90));
-        await Wait.UntilAsync(() => test.Store.RawKeys("users/.processes/").Except(before).Any(), "it has a new key");
+        await app.Users.PutAsync(1, new User("ann", 1));
+        await app.Users.DropIndexAsync("email");
+
+        if (writesFirst)
+        {
+            await Assert.ThatAsync(
+                () => app.Users.PutAsync(2, new User("ann", 1)),
+                Refused(LoomErrorCode.UniqueViolation)
+            );
+        }
+
+        Assert.That(await app.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo([1]));
+    }
+
+    [Test]
+    public async Task A_removed_index_stays_while_an_old_server_uses_it([Values] bool onlyReads)
+    {
+        await using SuiteStore test = new();
+        Users old = new(test.Store, Both);
+        await old.PutAsync(1, new User("ann", 1));
+        IndexDefinitions next = new(test.Store, new Users(test.Store, users => users.Remove("email")).Layout.Indexes);
+        await test.AdvanceAsync(TimeSpan.FromHours(1));
+        await test.AdvanceAsync(TimeSpan.FromHours(1));
+
+        await Wait.UntilAsync(async () =>
+        {
+            await (onlyReads ? (Task)old.ByEmail.All().KeysAsync() : old.PutAsync(1, new User("ann", 2)));
+            await test.AdvanceAsync(TimeSpan.FromSeconds(5));
+            return !IndexesOf(test.Store)[1].IsUnusedFor(IndexDefinitions.GracePeriod, test.Store.Time.GetUtcNow());
+        });
+
+        StoredIndex[] stored = IndexesOf(test.Store);
+        Assert.That(await next.TryRetireAsync(stored[1], stored, default), Is.False);
+    }
+
+    [Test]
+    public async Task Two_versions_that_each_replace_the_index_of_the_other_do_not_drop_both()
+    {
+        await using SuiteStore test = new();
+        Users one = new(test.Store, users => users.AddIndex("email", user => user.Email, unique: true));
+        Users other = new(test.Store, users => users.AddIndex("email", user => user.Email!.Trim(), unique: true));
+        await new IndexDefinitions(test.Store, other.Layout.Indexes).DefineMissingAsync(default);
+        await one.PutAsync(1, new User("ann", 1));
+        StoredIndex[] seen = Array.ConvertAll(IndexesOf(test.Store), index => index with { UsedAt = 1 });
+
+        foreach (MapIndexes map in new[] { one.Layout.Indexes, other.Layout.Indexes })
+        {
+            await new IndexDefinitions(test.Store, map).TryRetireAsync(seen.Single(map.Retires), seen, default);
+        }
+
+        Assert.That(IndexesOf(test.Store), Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task An_upgrade_that_changes_an_indexed_value_fails_only_the_queries_of_its_own_version()
+    {
+        await using SuiteStore test = new();
+        await using Application old = await StartAsync(test.StartProcess(), Both);
+        await old.Users.PutAsync(1, new User("ann", 1));
+        await Wait.UntilAsync(() => IndexesOf(test.Store).All(index => index.VerifiedVersion == 1));
+
+        await using Application next = await StartAsync(test.StartProcess(), users =>
+        {
+            users.SetVersion(2, (_, bytes) => LoomSerializer.Json<User>().Deserialize(bytes) with { Age = 12 });
+            Both(users);
+        });
+        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is not null);
+        await Assert.ThatAsync(() => next.Users.ByAge.EqualTo(12).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(await old.Users.ByAge.EqualTo(1).KeysAsync(), Is.EqualTo([1]));
+
+        await next.Users.UpdateAsync(1, user => user);
+        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is null);
+        Assert.That(await next.Users.ByAge.EqualTo(12).KeysAsync(), Is.EqualTo([1]));
     }
 
     [Test]
@@ -182,5 +255,16 @@ internal sealed class DeclaredMapTests
     {
         users.ByEmail = users.AddIndex("email", user => user.Email, unique: true);
         users.ByAge = users.AddIndex("age", user => user.Age);
+    }
+
+    /// <summary>Moves the clock until the unused indexes are dropped, and these are left.</summary>
+    private static async Task UntilDroppedAsync(SuiteStore test, params string[] left)
+    {
+        await Wait.UntilAsync(async () =>
+        {
+            await test.AdvanceAsync(IndexDefinitions.GracePeriod);
+            return IndexesOf(test.Store).Length <= left.Length;
+        });
+        await UntilIndexesAsync(test.Store, left);
     }
 }

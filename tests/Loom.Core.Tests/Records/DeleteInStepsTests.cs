@@ -52,22 +52,6 @@ internal sealed class DeleteInStepsTests
         Assert.That(await store.GetAsync<int>("numbers0"), Is.EqualTo(1));
     }
 
-    [Test]
-    public async Task The_prefix_of_a_map_loses_its_records_before_its_indexes()
-    {
-        ILoomStore store = SuiteStore.Open();
-        LoomMap<int, int> numbers = store.Map<int, int>("numbers");
-        numbers.AddIndex("self", number => number, unique: true);
-        await numbers.LoadAsync(Enumerable.Range(0, Count), number => number);
-        KeyRange range = KeyRange.Prefix("numbers/");
-        List<long> totals = [];
-
-        await store.DeleteInStepsAsync(range, new Reports(totals.Add));
-
-        Assert.That(totals[^2], Is.EqualTo(Count), "only the last step takes other keys than records");
-        Assert.That((await store.RangeAsync(new RangeQuery(range))).KeyValues, Is.Empty);
-    }
-
     /// <summary>Reports at once, where <see cref="Progress{T}"/> would do so later on another thread.</summary>
     private sealed class Reports(Action<long> report) : IProgress<long>
     {

@@ -175,10 +175,10 @@ internal sealed class IndexModelTests
             Drawn<T> map = MapOf(last);
             LoomStore store = cluster["east"];
             await CompareAsync(store, map);
-            foreach (string unused in ((string[])["age", "years", "even"]).Except(map.Indexes.Select(one => one.Name)))
-            {
-                await map.DropIndexAsync(unused);
-            }
+            await new IndexDefinitions(store, map.Layout.Indexes).DropAsync(
+                one => !map.Layout.Indexes.Has(one.Id),
+                default
+            );
 
             string[] Expected() =>
                 [
@@ -197,7 +197,7 @@ internal sealed class IndexModelTests
             Assert.That(compared, Is.GreaterThan(Steps / 4), "most queries have succeeded");
 
             await map.All().DeleteAsync();
-            Assert.That(store.RawKeys("m/i/"), Is.Empty);
+            Assert.That(store.Entries("m"), Is.Empty);
             await StopAsync(last);
         }
 

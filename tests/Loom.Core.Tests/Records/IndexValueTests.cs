@@ -70,7 +70,7 @@ internal sealed class IndexValueTests
         Assert.That(await byTag.All().KeysAsync(), Is.EqualTo(new[] { 1, 2, 2, 1 }));
         await map.PutAsync(1, []);
         await map.DeleteAsync(2);
-        Assert.That(store.RawKeys("m/i/"), Is.Empty);
+        Assert.That(store.Entries("m"), Is.Empty);
     }
 
     private static async Task RequireOrderAsync<TBy>(TBy[] ordered)

@@ -54,12 +54,7 @@ internal sealed class IndexedTypeChangeTests
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
             builder.Services.AddLoom().AddMap<Mails<TState>>().Services.UseSuiteStore(test.StartProcess());
             IHost host = builder.Build();
-            int others = test.Store.RawKeys("mails/.processes/").Length;
             await host.StartAsync();
-            await Wait.UntilAsync(
-                () => test.Store.RawKeys("mails/.processes/").Length > others,
-                "it has announced itself"
-            );
             return host;
         }
     }
@@ -115,12 +110,7 @@ internal sealed class IndexedTypeChangeTests
         );
         Assert.That(() => byCount.EqualTo(24).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
 
-        if (unique)
-        {
-            await map.DropIndexAsync("count");
-        }
-
-        await (unique ? Pieces(store) : map).UpdateAsync(1, old => old);
+        await map.UpdateAsync(1, old => old);
         await byCount.RebuildAsync();
         Assert.That(await byCount.EqualTo(24).KeysAsync(), Is.EqualTo([1]));
     }

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -70,7 +71,7 @@ internal sealed class LoomIndexTests
                 ),
             Refused(LoomErrorCode.UniqueViolation).And.Message.Contains("email")
         );
-        Assert.That(store.Local().Status.Revision.Number, Is.EqualTo(3), "the definitions and the winner");
+        Assert.That(store.Local().Status.Revision.Number, Is.EqualTo(2), "only the winner");
     }
 
     [Test]
@@ -94,7 +95,7 @@ internal sealed class LoomIndexTests
             await t.UpdateAsync<int>("count", old => old + 1);
         });
 
-        Assert.That(committed.Number, Is.EqualTo(4), "the definitions, the other writer, and this commit");
+        Assert.That(committed.Number, Is.EqualTo(3), "the other writer, and this commit");
         Assert.That((store.Get<int>("count"), users.Map.Get(9)!.Email), Is.EqualTo((1, "u9")));
         Assert.That(store.Entries("users"), Has.Length.EqualTo(20));
     }
@@ -187,7 +188,6 @@ internal sealed class LoomIndexTests
         Assert.That(held, Is.InRange(2, (8 << 20) / RecordBytes));
     }
 
-    /// <summary>Apply gathers the writes of entries, and compares long lists in another way than short ones.</summary>
     [Test]
     public async Task A_changed_list_of_any_length_changes_only_the_entries_that_differ([Values(3, 200)] int length)
     {
@@ -200,10 +200,16 @@ internal sealed class LoomIndexTests
         await map.PutAsync(1, [.. Enumerable.Range(2, length)]);
 
         Assert.That(store.Entries("m"), Is.EqualTo(Enumerable.Range(2, length).Select(number => $"n={number:d20}")));
-        Assert.That(
-            store.Local().Range(KeyRange.Prefix("m/i/n")).KeyValues.Count(entry => entry.ModRevision > first),
-            Is.EqualTo(2)
-        );
+        string index = map.Layout.Indexes.All[0].Id;
+        foreach (int number in (int[])[2, length - 1, length])
+        {
+            KeyRange entries = new MapKeys("m").Entries(index, System.Text.Encoding.UTF8.GetBytes($"{number:d20}"));
+            Compare isOld = new(entries, CompareTarget.Mod, CompareOperator.Less, first.Next.Number)
+            {
+                Source = RangeSource.Index,
+            };
+            Assert.That((await store.TransactAsync(new([isOld], [], []))).Succeeded, Is.EqualTo(number < length));
+        }
     }
 
     [Test]

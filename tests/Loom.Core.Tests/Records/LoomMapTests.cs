@@ -64,7 +64,6 @@ internal sealed class LoomMapTests
         map.AddIndex("u", number => number, unique: true);
         await map.PutAsync(("x\0", 42, -1, Guid.AllBitsSet, DateTimeOffset.UnixEpoch, DateOnly.MinValue, true), 7);
 
-        const string Listed = "\0\u0016\0\u001400000000000000000007";
         string id = string.Join(
             '\0',
             "x\u0001\u0001",
@@ -75,15 +74,16 @@ internal sealed class LoomMapTests
             "0001-01-01",
             "true"
         );
+        Assert.That(store.RawKeys(), Is.EqualTo([$"a/b/r/{id}"]));
         Assert.That(
-            store.RawKeys(),
+            from index in store.Local().IndexesOf("a/b")
+            from entry in store.Local().Range(RawIndexes.EntriesOf("a/b", index.Id)).KeyValues
+            select System.Text.Encoding.UTF8.GetString(entry.Key.Span),
             Is.EqualTo(
                 new[]
                 {
-                    $"a/b/i/.entries/{id}\0\uFFFD\0\vn:n9ebda63a{Listed}\0\vu:udc285b17{Listed}",
                     $"a/b/i/n:n9ebda63a/00000000000000000007\0{id}",
                     $"a/b/i/u:udc285b17/00000000000000000007\0{id}",
-                    $"a/b/r/{id}",
                 }
             )
         );

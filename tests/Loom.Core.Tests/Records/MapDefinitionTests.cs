@@ -89,11 +89,7 @@ internal sealed class MapDefinitionTests
         LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token, unique: true);
         await byToken.RebuildAsync();
         await Plain(store).PutAsync(1, Ann);
-        Assert.That(
-            await byToken.RebuildAsync(),
-            Is.Zero,
-            "the index stays built, so the update below can take a value"
-        );
+        Assert.That(() => byToken.RebuildAsync(), Refused(LoomErrorCode.IndexNotBuilt));
 
         Assert.That(
             () => byToken.EqualTo(Guid.Empty).KeysAsync(),
@@ -160,53 +156,66 @@ internal sealed class MapDefinitionTests
             }
         );
 
-        Assert.That(store.RawKeys(), Is.Empty);
+        Assert.That(store.Entries("people"), Is.Empty);
         await people.Map.PutAsync(2, Ann);
     }
 
     [Test]
-    public async Task Only_the_store_writes_entries_and_a_whole_map_can_be_deleted()
+    public async Task Only_the_store_writes_fill_keys_and_a_whole_map_can_be_deleted([Values] bool inSteps)
     {
         ILoomStore store = SuiteStore.Open();
-        People people = await People.FillAsync(store);
-        string entry = store.RawKeys("people/i/email")[0];
+        await Plain(store)
+            .LoadAsync(Enumerable.Range(0, inSteps ? 600 : 2).Select(age => new User("", age)), user => user.Age);
+        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        await byAge.RebuildAsync();
+        string fill = store.RawKeys("m/~fill/")[0];
 
-        Assert.That(() => store.DeleteAsync(entry), Refused(LoomErrorCode.OutdatedMap));
-        Assert.That(() => store.PutAsync(entry + "1", "1"), Refused(LoomErrorCode.OutdatedMap));
-        Assert.That(() => store.DeleteAsync(KeyRange.Prefix("people/i/")), Refused(LoomErrorCode.OutdatedMap));
-        await store.PutAsync("other/i/x", "a key of no map");
+        Assert.That(() => store.DeleteAsync(fill), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(() => store.PutAsync(fill + "1", "1"), Refused(LoomErrorCode.OutdatedMap));
+        await store.PutAsync("other/~fill/00/x", "a key of no map");
 
-        await store.DeleteAsync(KeyRange.Prefix("people/"));
-        await people.Map.PutAsync(1, new User("u10", 1));
-        Assert.That(await people.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
+        await (
+            inSteps ? (Task)store.DeleteInStepsAsync(KeyRange.Prefix("m/")) : store.DeleteAsync(KeyRange.Prefix("m/"))
+        );
+        Assert.That(store.RawKeys("m/"), Is.Empty);
+        await map.PutAsync(1, Ann);
+        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
     }
 
     [Test]
-    public async Task Keys_that_only_look_like_those_of_indexes_stop_no_replica()
+    public async Task Keys_that_only_look_like_parts_of_an_index_have_no_effect_and_are_left_alone()
     {
         ILoomStore store = SuiteStore.Open();
-        byte[][] odd =
-        [
-            [.. "x/.indexes/"u8],
-            [.. "x/.indexes//"u8],
-            [.. "x/.indexes/"u8, 0xFF],
-            [.. "x/.indexes/"u8, 0xFE],
-            [.. "x/.indexes/a:n00000000"u8],
-            [.. "/r/"u8],
-        ];
-        await store.PutAsync((byte[])[.. "x/i/.entries/1"u8, 0, 0xFF, 9], new byte[1]);
-        await store.PutAsync("x/r/1", "one");
-        foreach (byte[] key in odd)
-        {
-            await store.PutAsync(key, new byte[1]);
-        }
+        await Plain(store).PutAsync(1, Ann);
+        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        string[] odd = [$"m/i/{map.Layout.Indexes.All[0].Id}/1\02", "m/~fill/", $"m/~fill/00/{1:d20}"];
+        await store.CommitAsync(t => Array.ForEach(odd, key => t.Put(key, 1)));
 
-        PutOperation broken = new("x/r/1"u8.ToArray(), default) { RequiredIndexes = new byte[] { 0, 9 } };
-        Assert.That(() => store.PutAsync(broken), Refused(LoomErrorCode.InvalidRequest));
-        Assert.That(() => store.PutAsync("x/r/1", 1), Refused(LoomErrorCode.OutdatedMap));
-        await store.DeleteAsync("x/r/1");
-        await store.DeleteAsync(KeyRange.Prefix("x/.indexes/"));
-        Assert.That(store.RawKeys("x/"), Is.Empty);
+        await byAge.RebuildAsync();
+        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo([1]));
+        await map.DeleteAsync(1);
+        await map.DropIndexAsync("age");
+
+        Assert.That(store.RawKeys("m/"), Is.EqualTo(odd));
+    }
+
+    [Test]
+    public async Task A_query_is_one_call_and_its_cursor_holds_no_key()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await People.FillAsync(store);
+        List<string> calls = [];
+        People people = new(OtherProcess.Of(store, calls.Add));
+        calls.Clear();
+
+        LoomPage<int, User> page = await people.ByAge.All().Descending().ToPageAsync(3);
+
+        Assert.That(calls, Is.EqualTo([nameof(store.RangeAsync)]));
+        Assert.That(page.Items[2], Is.EqualTo(await people.Map.GetRecordAsync(30)));
+        Assert.That(
+            System.Buffers.Text.Base64Url.DecodeFromChars(page.NextCursor).AsSpan().IndexOf("people"u8),
+            Is.Negative
+        );
     }
 
     [Test]
@@ -333,25 +342,27 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
-    public async Task A_rebuild_that_a_drop_overtakes_fails_and_leaves_nothing([Values] bool definesAgain)
+    [Needs(Need.OwnStore)]
+    public async Task During_a_build_only_new_unique_values_wait_and_a_drop_ends_it()
     {
-        ILoomStore store = SuiteStore.Open();
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         await Plain(store).PutAsync(1, Ann);
-        bool hasDropped = false;
-        ILoomReplica slow = OtherProcess.Of(store, _ =>
-        {
-            if (!hasDropped && store.Entries("m").Length > 0)
-            {
-                hasDropped = true;
-                KeyValue definition = store.Local().Range(KeyRange.Prefix("m/.indexes/")).KeyValues[0];
-                Outside(() => Plain(store).DropIndexAsync("age"));
-                Outside(() => definesAgain ? store.PutAsync(definition.Key, definition.Value) : Task.CompletedTask);
-            }
-        });
+        await Plain(store).PutAsync(2, new User("bob", 1));
+        LoomMap<int, User> map = Plain(store);
 
-        Assert.That(() => Indexed(slow).ByAge.RebuildAsync(), Refused(LoomErrorCode.IndexNotBuilt));
-        Assert.That(store.RawKeys("m/i/"), Is.Empty);
-        Assert.That(async () => await Indexed(store).ByAge.CountAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        // Only a leader builds.
+        node.Leader = MemberId.None;
+        Task build = map.AddIndex("email", user => user.Email, unique: true).RebuildAsync();
+        await Wait.UntilAsync(() => store.IndexesOf("m").Length == 1);
+
+        await map.UpdateAsync(1, old => old! with { Age = 31 });
+        await Plain(store).PutAsync(3, new User("eve", 1));
+        Assert.That(() => map.PutAsync(1, new User("bob", 1)), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(() => map.PutAsync(4, Ann), Refused(LoomErrorCode.UniqueViolation));
+
+        await map.DropIndexAsync("email");
+        await Assert.ThatAsync(() => build, Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(store.RawKeys("m/"), Has.Length.EqualTo(3));
     }
 
     [Test]
@@ -366,11 +377,7 @@ internal sealed class MapDefinitionTests
 
         await map.PutAsync(1, Ann);
         Assert.That(calls, Is.EqualTo(new[] { nameof(store.TransactAsync) }));
-        Assert.That(
-            store.RawKeys(),
-            Has.Length.EqualTo(hasIndex ? 3 : 1),
-            "the record, its entry, and the list of its entries"
-        );
+        Assert.That(store.RawKeys(), Has.Length.EqualTo(1));
     }
 
     internal static LoomMap<int, User> Plain(ILoomStore store) => new(store, "m");

@@ -41,23 +41,23 @@ internal static class Shop
         return keys;
     }
 
-    /// <summary>All keys but those of the definitions of maps, which outlive the records.</summary>
+    /// <summary>All keys but the version marks of maps, which outlive the records.</summary>
     public static string[] RawKeys(this ILoomStore store, string prefix = "") =>
         [
             .. store
                 .Local()
                 .Range(new RangeQuery(KeyRange.Prefix(prefix)))
                 .KeyValues.Select(p => Encoding.UTF8.GetString(p.Key.Span))
-                .Where(key => !key.Contains("/.indexes/") && !key.EndsWith("/.version", StringComparison.Ordinal)),
+                .Where(key => !key.EndsWith("/.version", StringComparison.Ordinal)),
         ];
 
     /// <summary>The stored entries of a map, each as <c>index=value</c>.</summary>
     public static string[] Entries(this ILoomStore store, string map) =>
         [
-            .. from key in store.RawKeys($"{map}/i/")
-            let parts = key[(map.Length + 3)..].Split('/', 2)
-            where !parts[0].StartsWith('.')
-            select $"{IndexDefinition.NameOf(parts[0])}={parts[1].Split('\0')[0]}",
+            .. from index in store.Local().IndexesOf(map)
+            from entry in store.Local().Range(RawIndexes.EntriesOf(map, index.Id)).KeyValues
+            let value = Encoding.UTF8.GetString(index.Definition.Split(entry.Key).Value.Span)
+            select $"{index.Name}={value.Split('\0')[0]}",
         ];
 
     /// <summary>Writes a record as <c>loom map put</c> does.</summary>

@@ -81,7 +81,7 @@ internal sealed class ShortCallTests
 
         Revision at = await users.PutAsync(1, new User("ann", 30), lease.Id);
         Assert.That(await users.GetRecordAsync(1), Is.EqualTo(new LoomRecord<int, User>(1, new("ann", 30), at)));
-        Assert.That(store.RawKeys(), Has.Length.EqualTo(4));
+        Assert.That(store.RawKeys(), Has.Length.EqualTo(2));
         await store.Leases.RevokeAsync(lease.Id);
         Assert.That(store.RawKeys(), Is.Empty);
     }

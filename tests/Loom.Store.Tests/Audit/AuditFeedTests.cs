@@ -18,10 +18,13 @@ internal sealed class AuditFeedTests : AuditFixture
         LoomMap<string, string> users = new(store, "users");
         users.AddIndex("email", email => email);
         await users.PutAsync("1", "ann@x");
-        await users.DeleteAsync("1");
+        await store.Map<string, string>("users").AddIndex("later", email => email).RebuildAsync();
+        await store.DeleteAsync(KeyRange.Prefix("users/"));
+        await users.DropIndexAsync("later");
 
         string feed = string.Join('\n', (await ReadAsync(store)).Select(Line));
         Assert.That(feed, Does.Contain("+users/r/1").And.Contain("-users/r/1").And.Not.Contain("ann@x"));
+        Assert.That(feed, Does.Match("index-define.*users/later").And.Match("index-drop.*users/later"));
     }
 
     [Test]

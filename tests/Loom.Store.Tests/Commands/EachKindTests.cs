@@ -24,7 +24,7 @@ internal sealed partial class EachKindTests
         .With(new AuthRole("r", [new(PermissionKind.ReadWrite, KeyRange.All)]))
         .Enabled();
 
-    /// <summary>Each command, and each operation in both branches of a transaction.</summary>
+    /// <summary>Each command, and each operation in each branch of a transaction that may have it.</summary>
     private static IEnumerable<TestCaseData> Commands =>
         Kinds
             .Of(typeof(Command))
@@ -35,7 +35,16 @@ internal sealed partial class EachKindTests
                     .Cast<Operation>()
                     .Select(operation =>
                         new TestCaseData(
-                            new TransactionCommand(new Transaction([], [operation], [operation]) { MaxBytes = 1 << 20 })
+                            new TransactionCommand(
+                                new Transaction(
+                                    [],
+                                    [operation],
+                                    operation is Store.Model.IndexOperation ? [] : [operation]
+                                )
+                                {
+                                    MaxBytes = 1 << 20,
+                                }
+                            )
                         ).SetArgDisplayNames(operation.GetType().Name)
                     )
             );

@@ -83,12 +83,13 @@ internal sealed class LeasedKeysTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _);
         People people = await People.FillAsync(store);
-        await people.ByAge.All().ToPageAsync(1);
+        await people.Map.DropIndexAsync("age");
+        await people.ByAge.RebuildAsync();
         await people.Map.PutAsync(60, new User("u60", 2, ""));
 
         RangeResult all = await store.RangeAsync(KeyRange.All);
         string[] keys = [.. all.KeyValues.Select(pair => Encoding.UTF8.GetString(pair.Key.Span))];
-        Assert.That(keys, Has.Some.StartsWith("people/i/"));
+        Assert.That(keys, Has.Some.StartsWith("people/~fill/"));
         Assert.That(keys.Where(key => key != "n"), Is.All.StartsWith("people/"));
     }
 

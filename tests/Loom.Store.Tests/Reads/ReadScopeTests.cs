@@ -61,7 +61,7 @@ public sealed class ReadScopeTests
         Assert.That(many.IndexBy(LeaseWith(Put("a"))), Is.Zero);
         Assert.That(many.IndexBy(LeaseWith(Put("a"), Put("a"), Put("a"))), Is.EqualTo(12));
 
-        ReadScope deep = new(KeyRange.Prefix("k" + new string('/', 10_000)));
+        ReadScope deep = new([.. Enumerable.Repeat(KeyRange.Prefix("k" + new string('/', 10_000)), 60)]);
         DeleteCommand delete = new(new DeleteOperation(KeyRange.Prefix("a")));
         Assert.That(deep.IndexBy(LeaseWith(delete)), Is.EqualTo(11));
     }

@@ -47,6 +47,14 @@ internal sealed class CostSearchTests
             Assert.That(Measure(() => reads.Transact(read, out _)).Cpu, Is.LessThan(MaxCpu), $"read {i}");
         }
 
+        foreach (Transaction read in requests.IndexReads())
+        {
+            Assert.That(
+                Measure(() => reads.Transact(read with { MaxBytes = 16 << 20 }, out _)).Cpu,
+                Is.LessThan(MaxCpu)
+            );
+        }
+
         for (int i = 0; i < 150; i++)
         {
             if (Propose(requests.Write(), reads) is { } payload)
@@ -66,7 +74,7 @@ internal sealed class CostSearchTests
     }
 
     /// <summary>
-    /// One member builds responses and has a map's indexes in its cache. The other has neither.
+    /// One member builds responses, and the other does not.
     /// </summary>
     [Test]
     public void Replicas_count_the_same_work_to_the_byte()
@@ -74,7 +82,6 @@ internal sealed class CostSearchTests
         CostlyRequests requests = new(new Random(1), keys: 2000);
         using Member responding = new();
         using Member silent = new();
-        Command forget = new PutCommand(new PutOperation("other/.indexes/x/note"u8.ToArray(), default));
         foreach (Command command in requests.State())
         {
             ApplyOnBoth(command);
@@ -83,8 +90,6 @@ internal sealed class CostSearchTests
         requests.Revision = silent.Machine.Revision;
         for (int i = 0; i < 400; i++)
         {
-            ApplyOnBoth(forget);
-            responding.Apply(CommandWriter.Encode(FillsCacheAndIsRefused), wantsResult: true);
             ApplyOnBoth(requests.Write());
         }
 
@@ -103,8 +108,6 @@ internal sealed class CostSearchTests
             );
         }
     }
-
-    private static PutCommand FillsCacheAndIsRefused => new(new PutOperation("wide/r/1"u8.ToArray(), default));
 
     /// <summary>Returns the log entry of a command, or null if its proposer refuses it.</summary>
     private static byte[]? Propose(Command command, LocalReads reads)

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using static Loom.TestSupport.RawIndexes;
 
 namespace Loom.Store.Tests.Rules;
@@ -20,12 +21,43 @@ internal sealed class CostlyRequests(Random random, int keys)
         "tags/r/",
         "wide/r/",
         "tags/",
-        "wide/.indexes/",
+        "wide/",
     ];
     private int drawn;
 
     /// <summary>The newest revision, below which queries of the past are drawn.</summary>
     public long Revision { get; set; }
+
+    /// <summary>A part of an index that starts and ends inside leaves.</summary>
+    private static KeyRange Entries
+    {
+        get
+        {
+            string prefix = $"tags/i/{Encoding.UTF8.GetString(OfTags("tags", "tag").Index.Span)}/";
+            return new(prefix + "1", prefix + "4");
+        }
+    }
+
+    /// <summary>Many counts, pages and whole reads of an index.</summary>
+    public IEnumerable<Transaction> IndexReads()
+    {
+        RangeQuery all = new(Entries) { Source = RangeSource.Index, Revision = new Revision(Revision - 20) };
+        RangeQuery[] queries =
+        [
+            all,
+            all with
+            {
+                CountOnly = true,
+            },
+            all with
+            {
+                Limit = 1,
+                SortOrder = SortOrder.Descend,
+            },
+            StoredIndex.Query(KeyRange.All),
+        ];
+        return queries.Select(query => new Transaction([], [.. Times(keys / 20, _ => new RangeOperation(query))], []));
+    }
 
     public IEnumerable<Command> State()
     {
@@ -101,6 +133,14 @@ internal sealed class CostlyRequests(Random random, int keys)
         {
             // This one has a fixed charge. It holds until a drawn write changes its range.
             condition = condition with { Operator = CompareOperator.Less, Number = Revision + 1 };
+        }
+
+        if (target == CompareTarget.Count && count % 2 == 0)
+        {
+            condition = new(Entries, CompareTarget.Mod, CompareOperator.Less, long.MaxValue)
+            {
+                Source = RangeSource.Index,
+            };
         }
 
         return [.. Enumerable.Repeat(condition, count)];

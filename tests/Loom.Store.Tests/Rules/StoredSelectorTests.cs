@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -18,13 +19,15 @@ internal sealed class StoredSelectorTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.TransactAsync(
-            new([], [.. Enumerable.Range(0, MapChanges.MaxIndexes).Select(i => OfTags("m", $"x{i}"))], [])
+            new([], [.. Enumerable.Range(0, Catalog.MaxIndexesOfMap).Select(i => OfTags("m", $"x{i}"))], [])
         );
 
         await Assert.ThatAsync(
-            () => store.PutAsync(OfTags("m", "more")),
-            ErrorCode.IsThrown(LoomErrorCode.OutdatedMap).And.Message.Contains($"{MapChanges.MaxIndexes}")
+            () => store.ApplyAsync(OfTags("m", "more")),
+            ErrorCode.IsThrown(LoomErrorCode.TooManyIndexes).And.Message.Contains($"{Catalog.MaxIndexesOfMap}")
         );
+        await store.Map<int, int>("m").DropIndexAsync("x0");
+        await store.ApplyAsync(OfTags("m", "more"));
     }
 
     [Test]
@@ -32,7 +35,7 @@ internal sealed class StoredSelectorTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         IndexTerm first = new(TermKind.Item, new IndexTerm(TermKind.Record));
-        await store.PutAsync(OfTags("m", "x", new(TermKind.Length, Tag with { Operands = [first] })));
+        await store.ApplyAsync(OfTags("m", "x", new(TermKind.Length, Tag with { Operands = [first] })));
         string[] texts = [new('x', 100_000), .. Enumerable.Repeat("", 1000)];
 
         await Assert.ThatAsync(
@@ -67,9 +70,9 @@ internal sealed class StoredSelectorTests
         int applied = 0;
         for (int map = 0; map < 1000 * TestRun.Rounds; map++)
         {
-            await store.PutAsync(OfTags($"m{map}", "x", Draw(depth: 2)));
             try
             {
+                await store.ApplyAsync(OfTags($"m{map}", "x", Draw(depth: 2)));
                 await store.PutAsync(
                     new PutOperation(
                         Encoding.UTF8.GetBytes($"m{map}/r/1"),
@@ -78,10 +81,13 @@ internal sealed class StoredSelectorTests
                 );
                 applied++;
             }
-            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.OutdatedMap)
+            catch (LoomException refusal)
+                when (refusal.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.InvalidRequest)
             {
-                Assert.That(store.Range(KeyRange.Prefix($"m{map}/i/")).TotalCount, Is.Zero);
+                Assert.That(store.Range(KeyRange.Prefix($"m{map}/")).TotalCount, Is.Zero);
             }
+
+            await store.Map<int, int>($"m{map}").DropIndexAsync("x");
         }
 
         Assert.That(applied / TestRun.Rounds, Is.InRange(50, 950));
@@ -113,7 +119,7 @@ internal sealed class StoredSelectorTests
     }
 
     [Test]
-    public async Task Only_a_user_with_the_rights_to_a_map_can_define_its_index()
+    public async Task Only_a_user_with_the_rights_to_a_map_can_read_define_or_drop_its_index()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _, new LoomOptions { PasswordCost = 4 });
         await store.Auth.AddUserAsync("root", "a long password");
@@ -124,10 +130,33 @@ internal sealed class StoredSelectorTests
         await store.Auth.EnableAsync();
         ILoomReplica ann = store.As(LoomIdentity.FromUser("ann"));
 
-        foreach (string prefix in (string[])["m/.indexes/", "m/r/", "m/i/"])
+        // The right to keys that look like the positions of entries reveals nothing.
+        await store.Auth.GrantPermissionAsync(
+            "team",
+            new Permission(PermissionKind.ReadWrite, KeyRange.Prefix("m/i/"))
+        );
+        RangeQuery entries = EntriesOf("m", "x");
+        Compare count = new(entries.Range, CompareTarget.Count, CompareOperator.Equal) { Source = RangeSource.Index };
+        Func<Task>[] reads =
+        [
+            () => ann.RangeAsync(entries).AsTask(),
+            () => ann.RangeAsync(StoredIndex.Query(KeyRange.Prefix("m/"))).AsTask(),
+            () => ann.TransactAsync(new([count], [], [])),
+            () => ann.TransactAsync(new([], [new RangeOperation(entries)], [])),
+        ];
+        foreach (Func<Task> read in reads)
+        {
+            await Assert.ThatAsync(() => read(), ErrorCode.IsThrown(LoomErrorCode.PermissionDenied));
+        }
+
+        foreach (string prefix in (string[])["m/r/", "m/"])
         {
             await Assert.ThatAsync(
-                () => ann.PutAsync(OfTags("m", "x")),
+                () => ann.ApplyAsync(OfTags("m", "x") with { Action = IndexAction.Drop }),
+                ErrorCode.IsThrown(LoomErrorCode.PermissionDenied)
+            );
+            await Assert.ThatAsync(
+                () => ann.ApplyAsync(OfTags("m", "x")),
                 ErrorCode.IsThrown(LoomErrorCode.PermissionDenied).And.Message.Contains(prefix)
             );
             await store.Auth.GrantPermissionAsync(
@@ -136,19 +165,55 @@ internal sealed class StoredSelectorTests
             );
         }
 
-        await ann.PutAsync(OfTags("m", "x"));
+        await ann.ApplyAsync(OfTags("m", "x"));
     }
 
     [Test]
-    public async Task A_key_whose_name_is_no_id_has_no_effect_on_other_keys()
+    public async Task The_catalog_has_a_limited_size()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        await store.PutAsync("m/.indexes/x", 1);
-        await store.PutAsync("m/i/1", 1);
-        await store.PutAsync("m/r/1", "no JSON");
+        IndexTerm large = Tag with { Name = new string('x', 60_000) };
+        async Task FillAsync()
+        {
+            for (int map = 0; map <= Catalog.MaxBytes / 60_000; map++)
+            {
+                await store.ApplyAsync(OfTags($"m{map}", "x", large));
+            }
+        }
 
-        await store.DeleteAsync("m/.indexes/x");
+        await Assert.ThatAsync(FillAsync, ErrorCode.IsThrown(LoomErrorCode.TooManyIndexes));
+    }
 
-        Assert.That(store.Range(KeyRange.Prefix("m/")).TotalCount, Is.EqualTo(2));
+    [Test]
+    public async Task Malformed_requests_about_indexes_are_refused()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        IndexOperation define = OfTags("m", "x");
+        PutOperation put = Tagged(Record, 1);
+        RangeQuery entries = EntriesOf("m", "x");
+        Operation[][] requests =
+        [
+            [define, put],
+            [put, define],
+            [define, define with { Action = IndexAction.Drop }],
+            [new NestedOperation(new([], [define], []))],
+            [define with { Index = "other"u8.ToArray() }],
+            [define with { Text = "{}"u8.ToArray() }],
+            [OfTags("m/r", "x")],
+            [OfTags("m", "x/y")],
+            [define with { Action = IndexAction.Build, Records = KeyRange.From("m/r/") }],
+            [put with { RequiredIndexes = new byte[] { 0, 9 } }],
+            [put, new RangeOperation(entries)],
+            [new RangeOperation(entries with { Range = KeyRange.From("m/i/x/") })],
+            [new RangeOperation(entries with { SortTarget = SortTarget.Value })],
+        ];
+
+        foreach (Operation[] request in requests)
+        {
+            await Assert.ThatAsync(
+                () => store.TransactAsync(new([], request, [])),
+                ErrorCode.IsThrown(LoomErrorCode.InvalidRequest)
+            );
+        }
     }
 }

@@ -47,7 +47,7 @@ internal sealed class WorkBudgetTests
         await using LoomStore store = ImmediateNode.OpenStore(out _, new LoomOptions { QuotaBytes = 1 << 20 });
         for (int i = 0; i < 20; i++)
         {
-            await store.PutAsync(RawIndexes.OfTags("m", $"x{i}"));
+            await store.ApplyAsync(RawIndexes.OfTags("m", $"x{i}"));
         }
 
         PutOperation record = RawIndexes.Tagged(new MapKeys("m").Record(Key(1, 20_000)), tags: 4);
@@ -185,31 +185,6 @@ internal sealed class WorkBudgetTests
         // The caller of the revoke finds nothing left to do, and must still get a revision without the keys.
         Revision end = await store.Replica.FinishLeaseAsync(Lease.Number, revoke.Outcome, CancellationToken.None);
         Assert.That(store.Range(new RangeQuery(Keys) { Revision = end, Limit = 1 }).KeyValues, Is.Empty);
-    }
-
-    [Test]
-    public async Task A_large_index_is_dropped_in_steps_and_leaves_nothing([Values] bool isDefinedAgain)
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        LoomMap<int, string> map = store.Map<int, string>("m");
-        map.AddIndex("text", text => text);
-        await map.LoadAsync(Enumerable.Range(10_000, 300).Select(length => new string('x', length)), text =>
-            text.Length
-        );
-        MapKeys keys = new("m");
-        KeyValue definition = store.Range(new RangeQuery(keys.IndexStates)).KeyValues[0];
-        KeyRange entries = keys.Entries(keys.ReadState(definition.Key.Span).Index);
-        await store.DeleteAsync(KeyRange.Single(definition.Key));
-        Assert.That(Count(store, entries), Is.Positive);
-        if (isDefinedAgain)
-        {
-            await store.PutAsync(new PutOperation(definition.Key, definition.Value));
-            Assert.That((Count(store, entries), Count(store, keys.IndexStates)), Is.EqualTo((0L, 2L)));
-        }
-
-        await store.Map<int, int>("m").DropIndexAsync("text");
-        Assert.That((Count(store, keys.Derived), Count(store, keys.IndexStates)), Is.EqualTo((0L, 0L)));
-        Assert.That(Count(store, keys.Records), Is.EqualTo(300));
     }
 
     [Test]

@@ -11,7 +11,7 @@ internal sealed class LeasedPrefixesTests
     [TestCase("users", "does not end with a slash: write 'users/'", "users/")]
     [TestCase("users/r/", "is only a part of a map: write 'users/'", "users/")]
     [TestCase("shop/users/i", "is only a part of a map: write 'shop/users/'", "shop/users/")]
-    [TestCase("users/.indexes/email/", "is only a part of a map: write 'users/'", "users/")]
+    [TestCase("users/~fill/", "is only a part of a map: write 'users/'", "users/")]
     [TestCase("a/,b/", "as a plain text of its own", "a/")]
     [TestCase("", "is empty", "config/")]
     public void A_wrong_prefix_in_the_options_says_what_to_write(string wrong, string advice, string right)

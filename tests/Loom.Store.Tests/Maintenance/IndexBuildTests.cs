@@ -1,0 +1,84 @@
+using System.Text;
+using Loom.Store.Model;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Maintenance;
+
+/// <summary>The store builds and drops indexes by itself, in small steps (rule X7).</summary>
+internal sealed class IndexBuildTests
+{
+    private const int Records = 2000;
+    private static readonly MapKeys Map = new("m");
+    private static readonly IndexOperation Define = RawIndexes.OfTags("m", "tags");
+
+    [Test]
+    public async Task A_build_and_a_drop_take_small_steps_and_change_no_record([Values] bool isDefinedAgain)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await FillAsync(store);
+        IReadOnlyList<KeyValue> before = store.Range(Map.Records).KeyValues;
+        long mostWork = 0;
+        node.Applied = _ => mostWork = Math.Max(mostWork, store.Replica.Machine.LastWork);
+        await store.ApplyAsync(Define);
+        await UntilBuiltAsync(store, 2 * Records);
+
+        await store.ApplyAsync(Define with { Action = IndexAction.Drop });
+        Assert.That(store.Replica.Machine.Index.Secondary.Bytes, Is.Zero);
+        if (isDefinedAgain)
+        {
+            await store.ApplyAsync(Define);
+            await UntilBuiltAsync(store, 2 * Records);
+        }
+
+        await Wait.UntilAsync(() => store.Replica.Machine.Index.Secondary.Published.All.All(index => !index.IsDropped));
+        await Wait.UntilAsync(() => store.Status.KeyCount == (isDefinedAgain ? 2 : 1) * Records);
+        Assert.That(store.Range(Map.Records).KeyValues, Is.EqualTo(before));
+        Assert.That(mostWork, Is.InRange(1, 1 << 20));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_build_that_fills_the_store_says_so_and_the_next_leader_ends_it_once_there_is_room()
+    {
+        await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
+            options.QuotaBytes = 2 << 20
+        );
+        string leader = await cluster.LeaderAsync();
+        LoomStore store = cluster[cluster.Names.First(name => name != leader)];
+        await FillAsync(store, idLength: 700);
+        await store.ApplyAsync(Define);
+        await Wait.UntilAsync(() => store.IndexesOf("m")[0].Problem is not null);
+        Assert.That(store.IndexesOf("m")[0].Problem, Does.Contain("quota"));
+        Assert.That(store.Status.Alarms, Is.Empty, "the application's own writes go on");
+        await store.PutAsync("other", new string('x', 10_000));
+
+        await cluster.StopAsync(leader);
+        await cluster[await cluster.LeaderAsync()].Cluster.ChangeSettingAsync("quota", "1GiB");
+
+        await UntilBuiltAsync(store, 2 * Records);
+        await cluster.StartAsync(leader);
+        await cluster.WaitUntilReadyAsync();
+        await UntilBuiltAsync(cluster[leader], 2 * Records);
+    }
+
+    private static async Task FillAsync(LoomStore store, int idLength = 0)
+    {
+        IEnumerable<byte[]> keys = Enumerable
+            .Range(0, Records)
+            .Select(i => Map.Record(Encoding.UTF8.GetBytes($"{i}".PadRight(idLength))));
+        foreach (PutOperation[] puts in keys.Select(key => RawIndexes.Tagged(key, 2)).Chunk(100))
+        {
+            await store.TransactAsync(new([], puts, []));
+        }
+    }
+
+    private static async Task UntilBuiltAsync(LoomStore store, int entries)
+    {
+        await Wait.UntilAsync(() =>
+            store.IndexesOf("m") is [{ IsBuilt: true, Problem: null } index]
+            && index.BuiltAt <= store.Status.Revision.Number
+        );
+        Assert.That(store.Range(RawIndexes.EntriesOf("m", store.IndexesOf("m")[0].Id)).TotalCount, Is.EqualTo(entries));
+    }
+}
