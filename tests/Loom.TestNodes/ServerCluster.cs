@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Loom.Store.Model;
 using Loom.TestSupport;
 
 namespace Loom.TestNodes;
@@ -63,6 +64,11 @@ internal sealed class ServerCluster(InProcessCluster<TestServer> cluster) : IAsy
         await store.DeleteAsync(KeyRange.All);
         await Task.WhenAll((await store.Leases.ListAsync()).Ids.Select(id => RevokeAsync(store, id)));
         await store.DeleteAsync(KeyRange.All);
+        foreach (KeyValue index in store.Range(StoredIndex.Query(KeyRange.All)).KeyValues)
+        {
+            await store.ApplyAsync(IndexOperation.Of(IndexAction.Drop, new(index.Key), StoredIndex.Read(index).Id));
+        }
+
         await Task.WhenAll(Voters.Select(voter => voter.Store.ReadBarrierAsync().AsTask()));
         Idle.Push(this);
     }
