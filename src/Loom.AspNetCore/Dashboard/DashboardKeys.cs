@@ -10,8 +10,8 @@ namespace Loom.AspNetCore.Dashboard;
 internal static class DashboardKeys
 {
     public const int MostValueBytes = 256 * 1024;
+    public const int Rows = 50;
 
-    private const int Rows = 50;
     private const int PreviewBytes = 120;
 
     /// <summary>
@@ -97,7 +97,7 @@ internal static class DashboardKeys
     private static KeyRange? Rest(KeyRange all, ReadOnlyMemory<byte> from) =>
         all.End.Span is [0] || from.Span.SequenceCompareTo(all.End.Span) < 0 ? all with { Start = from } : null;
 
-    private static JsonObject Page(List<JsonNode> rows, long total, ReadOnlyMemory<byte>? next) =>
+    public static JsonObject Page(List<JsonNode> rows, long total, ReadOnlyMemory<byte>? next) =>
         new()
         {
             ["rows"] = DashboardCall.List(rows),

@@ -186,6 +186,8 @@ internal sealed class LoomDashboard
             "settings" => DashboardActions.Settings(call),
             "keys" => DashboardKeys.List(call),
             "value" => DashboardKeys.Value(call),
+            "indexes" => DashboardIndexes.List(call),
+            "find" => await DashboardIndexes.FindAsync(call),
             "history" => await DashboardHistory.ReadAsync(call),
             "leases" => await lists.LeasesAsync(call),
             "locks" => await lists.LocksAsync(call),

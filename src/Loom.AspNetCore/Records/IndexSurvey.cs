@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Loom.Store.Model;
 using Loom.Store.Records;
 

@@ -1,4 +1,3 @@
-using System.Text.Unicode;
 using Loom.Jobs;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -59,7 +58,7 @@ internal static class MapSearch
 
     /// <summary>
     /// Returns the key at which a search for maps continues after <paramref name="key"/>. It skips the rest of that
-    /// map's records or index data, and the keys of jobs.
+    /// map's records or fill keys, and the keys of jobs.
     /// </summary>
     private static ReadOnlyMemory<byte> Behind(ReadOnlyMemory<byte> key) =>
         IsOfJobs(key)

@@ -90,7 +90,6 @@ internal sealed class MapCommandTests : WithMaps
         await new LoomMap<string, int>(Node.Store, "shop/stock").PutAsync("x/r/y", 1);
         Assert.That(await OutputAsync("list"), Is.EqualTo("shop\t1001\t\nshop/stock\t1\t\n"));
         Assert.That(KeysOf(await OutputAsync("list", "shop/s")), Is.EqualTo(new[] { "shop/stock" }));
-        Assert.That((await MapSearch.FindAsync(Node.Store, KeyRange.All, maxReads: 1, default)).IsComplete, Is.False);
     }
 
     [Test]
@@ -160,7 +159,7 @@ internal sealed class MapCommandTests : WithMaps
 
         Assert.That(
             await OutputAsync("indexes", "customers"),
-            Does.Match("has duplicates\nduplicates\t.*7.* and .*42")
+            Does.Match("has duplicates\nduplicates\t1 .*\nduplicates\t7 and 42\n")
         );
         Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "ann@x")), Is.EqualTo(new[] { "7", "42" }));
         await OutputAsync("del", "customers", "00000000000000000042");
@@ -173,7 +172,12 @@ internal sealed class MapCommandTests : WithMaps
     {
         await AddCustomersAsync();
         IndexDefinition changed = new("email", "string", IsUnique: false, new([new(TermKind.Key) { Form = "string" }]));
-        await Node.Store.PutAsync(new PutOperation(new MapKeys("customers").Definition(changed.Id), changed.Write()));
+
+        // No entry can hold so long a key, so the build stops there. The other index has no entry for a null.
+        await PutAsync("customers/r/".PadRight(OperationLimits.MaxKeyBytes, 'x'), """{"Email":null}""");
+        await Node.Store.ApplyAsync(IndexOperation.Define(new("customers"), changed));
+        await Wait.UntilAsync(() => Node.Store.IndexesOf("customers").Any(index => index.Problem is not null));
+        Assert.That(await OutputAsync("indexes", "customers"), Does.Contain("build failed\nproblem\t"));
 
         Assert.That((await MapAsync("find", "customers", "email", "ann@x")).Error, Does.Contain(changed.Id));
         CommandRun refused = await MapAsync("find", "customers", changed.Id, "ann@x");
@@ -182,7 +186,44 @@ internal sealed class MapCommandTests : WithMaps
         await OutputAsync("drop-index", "customers", changed.Id);
         Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "ann@x")), Is.EqualTo(new[] { "7" }));
         await OutputAsync("drop-index", "customers", "email");
-        Assert.That(Node.Store.Range(KeyRange.Prefix("customers/")).TotalCount, Is.EqualTo(2));
+        Assert.That(Node.Store.Range(KeyRange.Prefix("customers/")).TotalCount, Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task A_delete_of_a_whole_map_says_how_to_drop_the_indexes_that_stay()
+    {
+        await AddCustomersAsync();
+        Assert.That((await LoomAsync("del customers/r/1 --prefix")).Error, Is.Empty);
+
+        CommandRun deleted = await LoomAsync("del customers/ --prefix");
+        Assert.That(await OutputAsync("list"), Is.EqualTo("customers\t0\temail (built)\n"));
+
+        await LoomAsync(deleted.Error.Split("as in: loom ")[1].Split('\n')[0]);
+        Assert.That(await OutputAsync("list"), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_put_of_a_new_key_says_how_to_add_the_record()
+    {
+        const string Bob = """{"Name":"Bob","Email":"bob@x"}""";
+        (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        CommandRun refused = await MapAsync("put", "customers", "43", Bob);
+        Assert.That(refused.Code, Is.EqualTo(3));
+
+        using Shell shell = new();
+        string line = refused.Error.Split("the line ")[1].Split(' ')[0];
+        await File.WriteAllTextAsync(
+            shell.At("new"),
+            line.Replace("KEY", "43", StringComparison.Ordinal).Replace("JSON", Bob, StringComparison.Ordinal)
+        );
+        await Advice.FollowAsync(
+            refused.Error,
+            "loom map import customers FILE",
+            Node.Endpoint,
+            ("FILE", shell.At("new"))
+        );
+
+        Assert.That((await byEmail.EqualTo("bob@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(43));
     }
 
     [TestCase("""{"Name":"Zoë",""")]

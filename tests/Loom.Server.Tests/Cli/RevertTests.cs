@@ -25,7 +25,52 @@ internal sealed class RevertTests : WithMaps
         Assert.That(All(), Is.EqualTo(before));
         Assert.That((await byEmail.EqualTo("zoe@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
         await FollowAsync(reverted);
-        Assert.That(All().Where(key => !key.Contains("/.", StringComparison.Ordinal)), Is.Empty);
+        Assert.That(All(), Is.Empty);
+    }
+
+    [Test]
+    public async Task Fill_keys_are_left_to_the_store_and_a_key_that_only_looks_like_one_comes_back(
+        [Values] bool isDropped
+    )
+    {
+        await PutAsync("a/~fill/00/plain", "");
+        await Node.Store.PutAsync("a/users/r/ann", new Customer("Ann", "ann@x"));
+        (long unindexed, string[] before) = (Now, All());
+        LoomMap<string, Customer> map = new(Node.Store, "a/users");
+        await map.AddIndex("email", customer => customer.Email).RebuildAsync();
+        Assert.That(All(), Has.Some.StartsWith("a/users/~fill/"));
+        Assert.That(
+            (await LoomAsync($"revert a/ --prefix --rev {unindexed} --yes")).Output,
+            Does.Contain("nothing to revert")
+        );
+
+        CommandRun deleted = await LoomAsync("del a/ --prefix");
+        if (isDropped)
+        {
+            await map.DropIndexAsync("email");
+        }
+
+        Assert.That((await FollowAsync(deleted)).Output, Does.EndWith("2 of 2 keys written\n"));
+        Assert.That(All(), Is.EqualTo(before));
+        Assert.That((await MapAsync("find", "a/users", "email", "ann@x")).Code, Is.EqualTo(isDropped ? 3 : 0));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_user_with_rights_to_only_some_records_reverts_those()
+    {
+        LoomMap<string, Customer> map = new(Node.Store, "users");
+        LoomIndex<string, string, Customer> byEmail = map.AddIndex("email", customer => customer.Email);
+        await map.PutAsync("own/1", new("Ann", "ann@x"));
+        long good = Now;
+        EnableUsers();
+        Ctl("--user root:pw role grant-permission r readwrite users/r/own/ --prefix");
+
+        CommandRun deleted = await LoomAsync("del users/r/own/ --prefix --user ann:pw");
+        CommandRun reverted = await LoomAsync($"revert users/r/own/ --prefix --rev {good} --yes --user ann:pw");
+
+        Assert.That((deleted.Output, reverted.Code), Is.EqualTo(("1\n", 0)), reverted.Error);
+        Assert.That(await byEmail.EqualTo("ann@x").CountAsync(), Is.EqualTo(1));
     }
 
     [Test]
@@ -297,6 +342,7 @@ internal sealed class RevertTests : WithMaps
         await CorrectAsync("customers", "7", "{}");
 
         Assert.That(All(), Has.None.Contains("ann@x"));
+        Assert.That((await MapAsync("find", "customers", "email", "ann@x")).Output, Is.Empty);
     }
 
     [TestCase("-1h", 0, "2026-12-24T09:00:00Z")]

@@ -33,19 +33,11 @@ internal sealed class RulesTests
             "Warning subscription-behind"
         ),
         ("no subscriber", p => p.Cluster.Subscriptions = [new() { LagSeconds = 300 }], "Warning subscription-stopped"),
+        ("a build under way", p => p.Cluster.Indexes = [new()], "Note index-not-built"),
+        ("a stopped build", p => p.Cluster.Indexes = [new() { HasProblem = true }], "Warning index-not-built"),
         (
-            "a build under way",
-            p => p.Cluster.Indexes = [new() { HasProcess = true, UnchangedSeconds = 599 }],
-            "Note index-not-built"
-        ),
-        (
-            "a build that lasts",
-            p => p.Cluster.Indexes = [new() { HasProcess = true, UnchangedSeconds = 600 }],
-            "Warning index-not-built"
-        ),
-        (
-            "a failed build",
-            p => p.Cluster.Indexes = [new() { HasProcess = true, HasBuildFailed = true }],
+            "unknown values",
+            p => p.Cluster.Indexes = [new() { IsBuilt = true, HasProblem = true }],
             "Warning index-not-built"
         ),
         ("unused", p => p.Cluster.Indexes = [new() { IsBuilt = true, IsUnused = true }], "Note index-unused"),
@@ -54,7 +46,6 @@ internal sealed class RulesTests
             p => p.Cluster.Indexes = [new() { IsBuilt = true, HasDuplicates = true }],
             "Warning index-duplicates"
         ),
-        ("too many keys", p => p.Cluster.HasUnseenMaps = true, "Note maps-not-examined"),
         ("killed", p => p.Kill("c"), "Critical member-down c"),
         ("two killed", KillTwo, "Critical no-quorum; Warning member-unknown b; Warning member-unknown c"),
         ("alone without a quorum", p => p["b"].NoQuorum = true, "Critical member-cut-off b"),

@@ -60,6 +60,37 @@ internal sealed class KeyTests : BrowserTest
     }
 
     [Test]
+    public async Task Records_are_found_by_an_index_a_page_at_a_time()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        LoomMap<int, string> map = new(fleet.Store("east1"), "words");
+        map.AddIndex("itself", word => word);
+        map.AddIndex("length", word => word.Length);
+        await Task.WhenAll(Enumerable.Range(0, 104).Select(id => map.PutAsync(id, id % 2 == 0 ? "even" : "odd")));
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/keys");
+        await Link("words/").ClickAsync();
+        await Link("r/").ClickAsync();
+        await Tab.Locator("select[name=index]").SelectOptionAsync("length");
+        await FindAsync("three");
+        await Expect(View).ToContainTextAsync("'three' is no integer");
+
+        await FindAsync("3");
+        await Expect(View).ToContainTextAsync("52 keys");
+        await Link("Next page").ClickAsync();
+        await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["101", "103"]);
+
+        await FindAsync("5");
+        await Expect(View).ToContainTextAsync("No record has this value");
+
+        async Task FindAsync(string value)
+        {
+            await Tab.GetByLabel("Indexed value").FillAsync(value);
+            await Tab.Keyboard.PressAsync("Enter");
+        }
+    }
+
+    [Test]
     public async Task The_history_goes_through_deletions_and_ends_at_the_compaction()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");

@@ -17,6 +17,35 @@ internal sealed class UserTests : BrowserTest
         """;
 
     [Test]
+    public async Task A_search_by_an_index_needs_the_right_to_read_all_records_of_its_map()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        ILoomReplica store = fleet.Store("east1");
+        foreach (string name in (string[])["app/words", "secret"])
+        {
+            LoomMap<string, string> map = new(store, name);
+            map.AddIndex("itself", word => word);
+            await map.PutAsync("a", "word");
+        }
+
+        await fleet.AddUsersAsync("east1");
+        await store.Auth.GrantPermissionAsync(
+            "app",
+            new Permission(PermissionKind.Read, KeyRange.Prefix("secret/r/b"))
+        );
+        using Calls calls = new(fleet.Url("east1"));
+        await calls.LogInAsync("ann");
+        string id = (string)(await calls.AskAsync("indexes", Search("app/words/r/", "")))["rows"]![0]!["id"]!;
+
+        Assert.That(await calls.StatusAsync("find", Search("app/words/r/", id)), Is.EqualTo(HttpStatusCode.OK));
+        Assert.That(await calls.StatusAsync("find", Search("secret/r/b", id)), Is.EqualTo(HttpStatusCode.Forbidden));
+        Assert.That(await calls.StatusAsync("indexes", Search("secret/r/b", id)), Is.EqualTo(HttpStatusCode.Forbidden));
+
+        static string Search(string prefix, string index) =>
+            $$"""{"prefix":"{{Base64(prefix)}}","index":"{{index}}","value":"word"}""";
+    }
+
+    [Test]
     public async Task Each_call_refuses_a_stranger_and_leaves_out_what_a_user_may_not_read()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");

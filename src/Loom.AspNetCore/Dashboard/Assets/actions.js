@@ -1,18 +1,8 @@
 // A change of the members, a setting or a job: choose, read the dry run, apply. What is applied is what was tried.
-import { h, patch, note, field, form, table, badge } from "./dom.js";
+import { h, patch, note, field, select, form, table, badge } from "./dom.js";
 import { call } from "./api.js";
 import { cluster } from "./cluster.js";
 
-const select = (label, name, options, onchange) =>
-  h(
-    "label",
-    label,
-    h(
-      "select",
-      { name, onchange },
-      options.map(([value, text]) => h("option", { value }, text)),
-    ),
-  );
 const peerUrls = (value) =>
   field("Peer URLs", { name: "peerUrls", required: true, placeholder: "http://10.0.0.4:2380", value });
 

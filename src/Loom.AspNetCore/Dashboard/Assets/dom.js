@@ -92,6 +92,18 @@ export const heading = (title, text, ...tools) =>
 export const field = (label, attributes) =>
   h("label", label, h("input", { autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...attributes }));
 
+/** Options are [value, text, whether it is selected]. */
+export const select = (label, name, options, onchange) =>
+  h(
+    "label",
+    label,
+    h(
+      "select",
+      { name, onchange },
+      options.map(([value, text, selected]) => h("option", { value, selected }, text)),
+    ),
+  );
+
 /** A form that stays on the page, and hands its fields to a function. */
 export function form(name, submit, ...children) {
   const onsubmit = (event) => {

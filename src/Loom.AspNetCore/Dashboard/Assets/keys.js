@@ -1,20 +1,22 @@
-// The key browser: one level of folders, a page at a time.
-import { h, card, table, heading, field, form, route, badge } from "./dom.js";
+// The key browser: one level of folders, or the records with a value in an index, a page at a time.
+import { h, card, table, heading, field, select, form, route, badge, note } from "./dom.js";
 import { count, size, plural } from "./format.js";
 import { call, session } from "./api.js";
 import { fromBase64, toBase64, show, parse, nameOf, keyLink, preview, rangeOf } from "./bytes.js";
 
 const SLASH = 47;
 
-export function keys({ prefix = "", end, from }) {
+export function keys({ prefix = "", end, from, index, value }) {
   let grants;
+  let indexes = [];
   const go = (fields) => (location.hash = route("keys", { prefix: toBase64(parse(fields.prefix)) }));
   return {
     title: "Keys",
     every: 5000,
     load: async () => {
       try {
-        return await call("keys", { prefix, end, from });
+        indexes = await indexesOf(prefix);
+        return await (index ? call("find", { prefix, index, value, from }) : call("keys", { prefix, end, from }));
       } catch (error) {
         if (error.status === 403) grants = await call("grants", { user: session.user }).catch(() => null);
         throw error;
@@ -32,6 +34,18 @@ export function keys({ prefix = "", end, from }) {
         ),
       ),
       crumbs(prefix),
+      indexes.length > 0 &&
+        form(
+          "form.search.filters",
+          (fields) => (location.hash = route("keys", { prefix, ...fields })),
+          select(
+            "Index",
+            "index",
+            indexes.map(({ id, name }) => [id, name, id === index]),
+          ),
+          field("Indexed value", { name: "value", value }),
+          h("button", "Find"),
+        ),
     ],
     help: () =>
       grants?.rows.length > 0 &&
@@ -42,18 +56,35 @@ export function keys({ prefix = "", end, from }) {
           grants.rows.map((range) => h("li", rangeOf(range))),
         ),
       ),
-    body: ({ rows, total, next }) =>
+    body: ({ rows, total, next, holds, lacking }) =>
       card(
         null,
-        table("Keys", columns(end ? 0 : fromBase64(prefix).lastIndexOf(SLASH) + 1), rows, "There is no such key."),
+        lacking && note("warn", `The result may be incomplete. ${lacking}.`),
+        table(
+          "Keys",
+          columns(end ? 0 : fromBase64(prefix).lastIndexOf(SLASH) + 1),
+          rows,
+          index ? `No record has this value. The index holds this: ${holds}` : "There is no such key.",
+        ),
         h(
           "p.foot",
           h("span", plural(total, "key")),
-          from && h("a", { href: route("keys", { prefix, end }) }, "First page"),
-          next && h("a", { href: route("keys", { prefix, end, from: next }) }, "Next page"),
+          from && h("a", { href: route("keys", { prefix, end, index, value }) }, "First page"),
+          next && h("a", { href: route("keys", { prefix, end, index, value, from: next }) }, "Next page"),
         ),
       ),
   };
+}
+
+/** The indexes of the map whose records the prefix shows. A user who may read only some of those gets none. */
+async function indexesOf(prefix) {
+  if (!nameOf(prefix).endsWith("/r/")) return [];
+  try {
+    return (await call("indexes", { prefix })).rows;
+  } catch (error) {
+    if (error.status === 403) return [];
+    throw error;
+  }
 }
 
 /** A link to each folder above a key. */

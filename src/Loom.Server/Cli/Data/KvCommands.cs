@@ -118,6 +118,11 @@ internal static class KvCommands
                 WritePairs(session.Data, response.Previous);
             }
 
+            if (!delete.Range.IsSingle)
+            {
+                await RangeDelete.NoteKeptIndexesAsync(session, delete.Range);
+            }
+
             if (response.DeletedCount > 1)
             {
                 string undo = RevertCommand.LineFor(options.Words(parsed), firstRevision - 1, response.Revision.Number);

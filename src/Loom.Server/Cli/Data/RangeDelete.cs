@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Loom.Platform;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Data;
@@ -7,6 +9,31 @@ namespace Loom.Server.Cli.Data;
 internal static class RangeDelete
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Tells the operator that the maps of a deleted range keep their indexes, which still check each new record.</summary>
+    public static async Task NoteKeptIndexesAsync(CommandSession session, KeyRange deleted)
+    {
+        RangeResult kept;
+        try
+        {
+            kept = await session.Client.ReadAsync(store =>
+                store.RangeAsync(StoredIndex.Query(deleted), ReadConsistency.Local, session.CancellationToken).AsTask()
+            );
+        }
+        catch (CommandException)
+        {
+            // The delete is applied. It must not look failed because this user may not read, or the member has just gone.
+            return;
+        }
+
+        if (kept.KeyValues is [KeyValue first, ..])
+        {
+            string words = $"{ShellWord.Of(KeyText.Of(first.Key))} {ShellWord.Of(StoredIndex.Read(first).Id)}";
+            session.Note(
+                $"note: the indexes of an emptied map stay defined, and loom map list shows them. To remove the map for good, drop each, as in: loom map drop-index {words}"
+            );
+        }
+    }
 
     /// <summary>Deletes the range. Returns the result of all writes together, and the revision of the first.</summary>
     public static async Task<(DeleteResult Result, long FirstRevision)> RunAsync(

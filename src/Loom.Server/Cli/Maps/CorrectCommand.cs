@@ -30,6 +30,7 @@ internal static class CorrectCommand
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
             string written = parsed.GetRequiredValue(key);
+            KeyValue record = await map.FindRecordAsync(written) ?? throw NoRecord(map, written);
             long revision = OptionValues.Positive(parsed, read)
                 ?? throw CommandException.Usage(
                     "--if-revision is missing, so this could overwrite a change of the application; nothing was changed",
@@ -38,10 +39,18 @@ internal static class CorrectCommand
             byte[] input = parsed.GetValue(value) is { } text and not "-"
                 ? Encoding.UTF8.GetBytes(text)
                 : map.Session.ReadInput();
-            await CorrectAsync(map, await map.RequireRecordAsync(written), revision, input);
+            await CorrectAsync(map, record, revision, input);
             return ExitCode.Ok;
         });
     }
+
+    /// <summary>A new record needs an import, because only the operator can say its version and the exact form of its key.</summary>
+    private static CommandException NoRecord(MapSession map, string key) =>
+        new(
+            ExitCode.NotFound,
+            $"the map {map.Name} has no record {key}, and this command only corrects records; nothing was changed",
+            $$"""loom map records {{ShellWord.Of(map.Name)}} shows the keys. To add a record, save the line {"format":1,"key":"KEY","version":1,"value":JSON} in a file, with the version that the application writes, and run: loom map import {{ShellWord.Of(map.Name)}} FILE"""
+        );
 
     private static async Task CorrectAsync(MapSession map, KeyValue record, long revision, byte[] input)
     {

@@ -110,10 +110,11 @@ internal static class IndexCommands
         IEnumerable<string> lines = groups
             .Take(Shown)
             .Select(ids => string.Join(" and ", ids.Take(Shown).Select(id => RecordKeyText.Show(KeyText.Bytes(id)))));
+        string? unknown = await new IndexSearch(map.Keys, index).DescribeUnknownAsync(store, map.Token);
         IndexOutput summary = Describe(index);
         return summary with
         {
-            Problem = index.Problem ?? await map.DescribeUnknownAsync(store, index),
+            Problem = index.Problem ?? unknown,
             Duplicates = groups.Count == 0 ? null : string.Join('\n', lines.Prepend(summary.Duplicates)),
         };
     }
@@ -156,7 +157,8 @@ internal static class IndexCommands
             index.Definition.IsUnique,
             index.Definition.Selector.ToString(),
             index.IsBuilt,
-            index.Problem,
+            index.Problem
+                ?? (index.UnknownRecords == 0 ? null : $"the value of {index.UnknownRecords} records is not known"),
             index.Duplicates == 0 ? null : $"{index.Duplicates} records repeat a value"
         );
 }

@@ -40,7 +40,16 @@ internal sealed class MapSession(CommandSession session, string name)
     /// be a number or a string, and exactly one of them must exist.
     /// </summary>
     /// <exception cref="CommandException">No such record exists, or several do.</exception>
-    public async Task<KeyValue> RequireRecordAsync(string key, Revision at = default)
+    public async Task<KeyValue> RequireRecordAsync(string key, Revision at = default) =>
+        await FindRecordAsync(key, at)
+        ?? throw new CommandException(
+            ExitCode.NotFound,
+            $"the map {name} has no record {key}",
+            $"loom map records {ShellWord.Of(name)} shows the keys; put single quotes around a key that has double ones"
+        );
+
+    /// <summary>Reads a record as <see cref="RequireRecordAsync"/> does, but returns null if there is none.</summary>
+    public async Task<KeyValue?> FindRecordAsync(string key, Revision at = default)
     {
         RangeQuery[] queries =
         [
@@ -55,11 +64,7 @@ internal sealed class MapSession(CommandSession session, string name)
         return found switch
         {
             [KeyValue only] => only,
-            [] => throw new CommandException(
-                ExitCode.NotFound,
-                $"the map {name} has no record {key}",
-                $"loom map records {ShellWord.Of(name)} shows the keys; put single quotes around a key that has double ones"
-            ),
+            [] => null,
             _ => throw CommandException.Usage(
                 $"the key {key} can mean {found.Length} records of the map {name}, and nothing was changed",
                 $"write {string.Join(" or ", found.Select(ExactKeyOf))}"
@@ -92,27 +97,6 @@ internal sealed class MapSession(CommandSession session, string name)
     /// <summary>Reads a range of any size at one revision, in steps of bounded memory.</summary>
     public IAsyncEnumerable<KeyValue> ScanAsync(ILoomStore store, KeyRange range, Revision revision) =>
         Scan.PairsAsync(new Reader(store), new RangeQuery(range) { Revision = revision, Limit = FirstStepKeys }, Token);
-
-    /// <summary>Says for which records an index has no value, or returns null if it has one for all.</summary>
-    public async Task<string?> DescribeUnknownAsync(ILoomStore store, StoredIndex index)
-    {
-        if (index.UnknownRecords == 0)
-        {
-            return null;
-        }
-
-        RangeQuery query = new(Keys.Unknown(index.Id))
-        {
-            Source = RangeSource.IndexAsIs,
-            KeysOnly = true,
-            Limit = 5,
-        };
-        RangeResult first = await store.RangeAsync(query, ReadConsistency.Local, Token);
-        IEnumerable<string> ids = first.KeyValues.Select(entry =>
-            RecordKeyText.Show(index.Definition.Split(entry.Key).Id.Span)
-        );
-        return $"{index.UnknownRecords} records lack an indexed member whose default only the application knows, or cannot be indexed, such as {string.Join(" and ", ids)}. Put them again, or delete them";
-    }
 
     public string KeyOf(ReadOnlyMemory<byte> record) => RecordKeyText.Show(Keys.IdOf(record).Span);
 

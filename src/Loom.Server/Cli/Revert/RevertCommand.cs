@@ -381,8 +381,8 @@ internal sealed class RevertCommand
             ? ExitCode.Ok
             : throw new CommandException(
                 ExitCode.CompareFailed,
-                $"{run.Conflicts} keys were not reverted, because they were written meanwhile, or another record has their unique value: {string.Join(' ', run.ConflictKeys)}",
-                "look at each with loom history KEY. Run the command again when you have freed the value"
+                $"{run.Conflicts} keys were not reverted, because they were written meanwhile, another record has their unique value, or an index cannot read their old value: {string.Join(' ', run.ConflictKeys)}",
+                "look at each with loom history KEY. Run the command again when you have freed the value, or dropped the index"
             );
     }
 }

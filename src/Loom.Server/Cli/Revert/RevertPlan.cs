@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using Loom.Server.Cli.Shell;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Server.Cli.Revert;
 
@@ -42,6 +43,7 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     private const int MaxExamples = 10;
 
     private readonly Dictionary<string, RevertedMap> maps = [];
+    private readonly HashSet<ReadOnlyMemory<byte>> mapsWithRecords = new(KeyEquality.Instance);
 
     public WriteSpool Writes { get; } = new();
 
@@ -75,18 +77,17 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
         await foreach (KeyStates key in KeyStates.ReadAsync(range, good, bad, now))
         {
             HasSeenKeys = true;
-            if (!key.Differs)
+            MapPart part = MapKeys.PartOf(key.Key.Span, out int nameLength);
+            ReadOnlyMemory<byte> name = key.Key[..nameLength];
+            bool isRecord = part == MapPart.Record && !Backlog.HasKey(key.Key.Span);
+            if (isRecord && !mapsWithRecords.Contains(name))
             {
-                continue;
+                mapsWithRecords.Add(name.ToArray());
             }
 
-            MapPart part = MapKeys.PartOf(key.Key.Span, out int nameLength);
-            RevertedMap? map =
-                part != MapPart.Record || Backlog.HasKey(key.Key.Span) ? null : await MapAsync(key.Key[..nameLength]);
-
-            if (!IsBookkeeping(key, part))
+            if (key.Differs && !IsNewVersionMark(key) && !(part == MapPart.Fill && await IsFillKeyAsync(key, name)))
             {
-                await AddAsync(key, map);
+                await AddAsync(key, isRecord ? await MapAsync(name) : null);
             }
         }
     }
@@ -94,13 +95,18 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     public void Dispose() => Writes.Dispose();
 
     /// <summary>
-    /// Returns whether a key is Loom's bookkeeping for a map, which is not reverted. The key <c>.version</c>, which
-    /// marks that the map has records of later versions, must outlive every such record. Fill keys, which have no
-    /// value, belong to the build of an index.
+    /// Returns whether the revert would delete the key <c>.version</c>. That key marks that its map has records of later
+    /// versions, and must outlive every such record.
     /// </summary>
-    private static bool IsBookkeeping(KeyStates key, MapPart part) =>
-        (key.Good is null && key.Key.Span.EndsWith("/.version"u8))
-        || (part == MapPart.Fill && (key.Good ?? key.Now) is null or { Value.IsEmpty: true });
+    private static bool IsNewVersionMark(KeyStates key) => key.Good is null && key.Key.Span.EndsWith("/.version"u8);
+
+    /// <summary>
+    /// Returns whether a key with the shape of a fill key comes from the build of an index, and so is not reverted. That
+    /// index may have been dropped since. But its map then had records, which sort before their fill keys.
+    /// </summary>
+    private async ValueTask<bool> IsFillKeyAsync(KeyStates key, ReadOnlyMemory<byte> map) =>
+        (key.Good ?? key.Now) is null or { Value.IsEmpty: true }
+        && (mapsWithRecords.Contains(map) || await MapAsync(map) is not null);
 
     private static RevertAction ActionFor(KeyStates key)
     {
@@ -180,8 +186,8 @@ internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisp
     }
 
     /// <summary>
-    /// Returns the object that keeps the indexes of the map with this name correct during the revert, or null if the
-    /// map has no indexes. Its records are then reverted like any other keys.
+    /// Returns the indexes of the map with this name, or null if it has none. Its records are then reverted like any
+    /// other keys.
     /// </summary>
     private async ValueTask<RevertedMap?> MapAsync(ReadOnlyMemory<byte> name)
     {

@@ -9,13 +9,22 @@ internal sealed class RevertedMap(MapKeys keys, StoredIndex[] indexes)
     /// <summary>Whether the map has indexes. If not, its keys may be plain keys that only look like those of a map.</summary>
     public bool HasIndexes => indexes.Length > 0;
 
-    public static async Task<RevertedMap> ReadAsync(MapKeys keys, StoreAt now) =>
-        new(
-            keys,
-            StoredIndex.ReadAll(
-                await now.Store.RangeAsync(StoredIndex.Query(keys.Records), ReadConsistency.Linearizable, now.Token)
-            )
-        );
+    public static async Task<RevertedMap> ReadAsync(MapKeys keys, StoreAt now)
+    {
+        try
+        {
+            RangeQuery query = StoredIndex.Query(keys.Records);
+            return new(
+                keys,
+                StoredIndex.ReadAll(await now.Store.RangeAsync(query, ReadConsistency.Linearizable, now.Token))
+            );
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
+        {
+            // The user may read only some records. The store still indexes them, so they are reverted like plain keys.
+            return new(keys, []);
+        }
+    }
 
     /// <summary>
     /// Returns what the indexed values of a put add to its record. The store measures that for each write, but a revert
