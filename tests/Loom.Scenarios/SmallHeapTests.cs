@@ -12,9 +12,10 @@ namespace Loom.Scenarios;
 [NonParallelizable]
 internal sealed class SmallHeapTests
 {
-    [TestCase(false, Category = Tier.Full)]
-    [TestCase(true, Category = Tier.Slow)]
-    public async Task A_full_member_is_emptied_although_it_is_killed_on_the_way(bool byCommand)
+    /// <summary>Long indexed values fill the memory with far fewer records, which takes less time.</summary>
+    [TestCase(false, 0, Category = Tier.Full)]
+    [TestCase(true, 250, Category = Tier.Slow)]
+    public async Task A_full_member_is_emptied_although_it_is_killed_on_the_way(bool byCommand, int emailLength)
     {
         using ProcessCluster cluster = new(["east"]);
         await ServeAsync(cluster);
@@ -25,10 +26,12 @@ internal sealed class SmallHeapTests
         await Assert.ThatAsync(
             () =>
                 map.LoadAsync(
-                    Enumerable.Range(0, 5_000_000).Select(id => new Resident(id, $"user{id}@example.com", id % 100)),
+                    Enumerable
+                        .Range(0, 5_000_000)
+                        .Select(id => new Resident(id, $"user{id}@example.com".PadRight(emailLength, 'x'), id % 100)),
                     user => user.Id
                 ),
-            ErrorCode.IsThrown(LoomErrorCode.NoSpace)
+            ErrorCode.IsThrown(LoomErrorCode.NoSpace).And.Message.Contains("memory")
         );
         long records = await map.All().CountAsync();
         long keys = await CountAsync();

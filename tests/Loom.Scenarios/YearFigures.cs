@@ -98,9 +98,7 @@ public sealed class YearFigures
         Stopwatch time = Stopwatch.StartNew();
         string undo = deleted.Error.Split("to undo this: loom ")[1].Split('\n')[0];
         CommandRun reverted = await CommandRun.OfAsync([.. undo.Split(' '), "--yes", "--timeout", "60s"]);
-        Say(
-            $"loom {undo}: exit {reverted.Code} after {time.Elapsed.TotalSeconds:0.0} s, for {before.Length} keys with the indexes"
-        );
+        Say($"loom {undo}: exit {reverted.Code} after {time.Elapsed.TotalSeconds:0.0} s, for {before.Length} keys");
 
         Assert.That((await AllAsync(client)).SequenceEqual(before), reverted.Error);
     }

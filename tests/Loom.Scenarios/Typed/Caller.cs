@@ -12,6 +12,13 @@ internal sealed class Caller(TypedWorkload workload, bool leavesRoom)
 
     private WorkloadSetup Setup => workload.Setup;
 
+    /// <summary>Waits between two calls (<see cref="RunPlan.LeavesRoom"/>). The last one has begun at this tick count.</summary>
+    public static Task RestAsync(long began, bool leavesRoom)
+    {
+        long room = leavesRoom ? Math.Min(8 * (Environment.TickCount64 - began), MaxRoomMilliseconds) : 0;
+        return Task.Delay(Random.Shared.Next(MaxRestMilliseconds) + (int)room, CancellationToken.None);
+    }
+
     public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -19,8 +26,7 @@ internal sealed class Caller(TypedWorkload workload, bool leavesRoom)
             long began = Environment.TickCount64;
             int burst = Random.Shared.Next(1, MaxBurst + 1);
             await Task.WhenAll(Enumerable.Range(0, burst).Select(_ => Task.Run(CallAsync, CancellationToken.None)));
-            long room = leavesRoom ? Math.Min(8 * (Environment.TickCount64 - began), MaxRoomMilliseconds) : 0;
-            await Task.Delay(Random.Shared.Next(MaxRestMilliseconds) + (int)room, CancellationToken.None);
+            await RestAsync(began, leavesRoom);
         }
     }
 

@@ -39,6 +39,7 @@ internal sealed class Fleet : IAsyncDisposable
                 RequestTimeout = Wait.Timeout,
             }
         );
+        Members = layout.Names.Append(Observer.Name).ToDictionary(name => name, ClientOf);
     }
 
     public ApplicationProcess[] Voters { get; }
@@ -51,6 +52,11 @@ internal sealed class Fleet : IAsyncDisposable
 
     /// <summary>The client with which the test reads the store. It passes no relay.</summary>
     public LoomClient Witness { get; }
+
+    /// <summary>For each voter and the observer, a client that calls only that member.</summary>
+    public IReadOnlyDictionary<string, LoomClient> Members { get; }
+
+    public string ObserverUrl => $"http://{layout.EndpointOf(Observer.Name)}";
 
     /// <summary>Whether the present cut has stopped any bytes.</summary>
     public bool CutHasEffect => peerRelays.Concat(clientRelays).Any(relay => relay.IsHolding);
@@ -104,7 +110,11 @@ internal sealed class Fleet : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Witness.DisposeAsync();
+        foreach (LoomClient client in Members.Values.Append(Witness))
+        {
+            await client.DisposeAsync();
+        }
+
         Array.ForEach(All, process => process.Dispose());
         peerRelays.ForEach(relay => relay.Dispose());
         clientRelays.ForEach(relay => relay.Dispose());
@@ -118,6 +128,16 @@ internal sealed class Fleet : IAsyncDisposable
         clientRelays.Add(new Relay(layout.EndpointOf(name)));
         return new(name, [.. layout.SettingsOf(name), $"Loom:ListenPeerUrls=http://{listened}", ClientPortOf(name)]);
     }
+
+    private LoomClient ClientOf(string name) =>
+        new(
+            new LoomClientOptions
+            {
+                Endpoints = [layout.EndpointOf(name)],
+                FollowMembers = false,
+                RequestTimeout = Wait.Timeout,
+            }
+        );
 
     private string ClientPortOf(string name) => $"Kestrel:Endpoints:Loom:Url=http://{layout.EndpointOf(name)}";
 }

@@ -95,6 +95,7 @@ internal sealed class FleetRun(Fleet fleet, RunPlan plan) : IAsyncDisposable
         List<Finding> found = stall > maxStall ? [new(Anomaly.Stall, $"{stall.TotalSeconds:F1} s, {where}")] : [];
         foreach (TypedWorkload workload in plan.Open(fleet.Witness, version: 2))
         {
+            found.AddRange(await IndexChecker.CheckAsync(fleet, new(workload.Setup.Map)));
             found.AddRange(await HistoryChecker.CheckAsync(workload, [.. CallsOn(workload.Setup.Map)]));
         }
 

@@ -23,6 +23,7 @@ internal enum Anomaly
     AppliedTwice,
     FailedButApplied,
     WrongState,
+    WrongIndex,
     Duplicate,
     UnexpectedError,
     Stall,

@@ -31,12 +31,18 @@ public sealed class TypedFaultTests
     [Test]
     public async Task Transactions_are_strictly_serializable_and_go_on_under_kills_pauses_and_cuts()
     {
-        await using FleetRun run = new(fleet, new RunPlan("faults", RunPlan.AllWorkloads) { LeavesRoom = true });
+        RunPlan plan = new("faults", RunPlan.AllWorkloads) { LeavesRoom = true };
+        IndexOperator indexes = new(fleet.Witness, plan.MapOf(nameof(SignUps)));
+        await indexes.PrepareAsync();
+        await using ScriptWriters scripts = new(fleet, plan.MapOf(nameof(SignUps)));
+        await using FleetRun run = new(fleet, plan);
+        scripts.Start();
         await run.StartAsync();
         for (int round = 0; round < TestRun.Rounds; round++)
         {
             foreach (FaultKind fault in Enum.GetValues<FaultKind>())
             {
+                await indexes.RollBackAsync();
                 await run.StrikeAsync(fault, await VoterAsync(leads: true));
 
                 // In three rounds, each fault meets each kind of store.
@@ -47,10 +53,13 @@ public sealed class TypedFaultTests
 
         await fleet.UntilAsync(() => run.Calls.Count() >= 1000, "there are enough calls to check");
         await fleet.UntilAsync(() => run.Calls.Count(call => call.FollowedOthers) >= 50, "groups have formed");
+        await fleet.UntilAsync(() => scripts.HaveSeenAllOutcomes, "each script has written, and was refused");
+        await scripts.StopAsync();
         await run.StopAsync();
 
         TestContext.Out.WriteLine(run.Summary());
         Assert.That(await run.CheckAsync(MaxStall), Is.Empty);
+        Assert.That(scripts.Found, Is.Empty);
     }
 
     [Test]
