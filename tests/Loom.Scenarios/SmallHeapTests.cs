@@ -31,7 +31,7 @@ internal sealed class SmallHeapTests
                         .Select(id => new Resident(id, $"user{id}@example.com".PadRight(emailLength, 'x'), id % 100)),
                     user => user.Id
                 ),
-            ErrorCode.IsThrown(LoomErrorCode.NoSpace).And.Message.Contains("memory")
+            ErrorCode.IsThrown(LoomErrorCode.NoSpace).And.InnerException.Message.Contains("memory")
         );
         long records = await map.All().CountAsync();
         long keys = await CountAsync();

@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.AspNetCore.Records;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text;
-using Loom.AspNetCore.Records;
 using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Maps;

@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Rules;
 
 namespace Loom.Server.Cli.Revert;
 

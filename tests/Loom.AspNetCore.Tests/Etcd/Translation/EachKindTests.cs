@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Store.Model;
 using Loom.TestSupport;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -23,13 +24,13 @@ internal sealed class EachKindTests
             request.Success.Add(operation);
         }
 
-        // etcd has no operation that aborts a transaction.
+        // etcd has no operation that aborts a transaction, or that changes an index.
         Assert.That(
             RequestTranslation.Txn(request, 128).Success.Select(operation => operation.GetType()),
             Is.EquivalentTo(
                 Kinds
                     .Of(typeof(Operation))
-                    .Where(operation => operation is not ConflictOperation)
+                    .Where(operation => operation is not (ConflictOperation or IndexOperation))
                     .Select(operation => operation.GetType())
             )
         );
