@@ -1,10 +1,18 @@
 // One side of run.py. It opens a store, and then makes one kind of call for each line of its input. One source compiles
-// against both builds. run.py defines HAS_LOAD for one that has LoomMap.LoadAsync.
+// against both builds. side.py defines HAS_LOAD for one that has LoomMap.LoadAsync.
 using System.Diagnostics;
 using System.Text;
 
 const int KeyCount = 1000;
 const int Callers = 100;
+
+#if HAS_LOAD
+if (args is ["sizes", var root, var port, var records, .. var steps])
+{
+    await SizeSteps.RunAsync(root, int.Parse(port), int.Parse(records), steps);
+    return;
+}
+#endif
 
 Item item = new("apple", "Boskoop, from the orchard at the lake", 1200, 0.49m);
 byte[] itemBytes = System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(item);

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Compares the puts, gets, loads, transfers and queries of the library in two checkouts: run.py BEFORE AFTER [PAIRS]
 
+Either may also be a program that side.py has built.
+
 A difference of 2 % is smaller than this kind of machine drifts in a second. So both builds run at the same time, and
 take turns of 100 ms. Each ratio is the median over all turns of several pairs of processes.
 """
@@ -10,33 +12,10 @@ import subprocess
 import sys
 import tempfile
 
+from side import build
+
 WARM_TURNS = 8
 TURNS = 10
-PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup>
-    <OutputType>Exe</OutputType>
-    <TargetFramework>net10.0</TargetFramework>
-    <ImplicitUsings>enable</ImplicitUsings>
-    <Nullable>enable</Nullable>
-    <DefineConstants>{constants}</DefineConstants>
-  </PropertyGroup>
-  <ItemGroup>
-    <Compile Include="{source}" />
-    <ProjectReference Include="{checkout}/src/Loom.Store/Loom.Store.csproj" />
-    <Using Include="Loom" />
-    <Using Include="Loom.Store" />
-  </ItemGroup>
-</Project>"""
-
-
-def build(checkout, folder):
-    folder.mkdir()
-    source = pathlib.Path(__file__).resolve().with_name("Program.cs")
-    checkout = pathlib.Path(checkout).resolve()
-    constants = "HAS_LOAD" if (checkout / "src/Loom.Core/Records/LoomMap.Load.cs").exists() else ""
-    (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=checkout, constants=constants))
-    subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
-    return folder / "bin/Release/net10.0/side.dll"
 
 
 def turn(side, kind):

@@ -206,6 +206,34 @@ internal sealed class BatchTests
         Assert.That(Requests, Is.EqualTo(2));
     }
 
+    [TestCase(20, 10, 1)]
+    [TestCase(100, 10, 3)]
+    [TestCase(20, 30_000, 1 + 3)]
+    public async Task Queries_share_a_request_unless_their_limit_or_their_records_are_large(int limit, int recordBytes, int requests)
+    {
+        LoomMap<int, Note> notes = new(client, name);
+        LoomIndex<int, int, Note> byRank = notes.AddIndex("rank", note => note.Rank);
+        await notes.LoadAsync(Enumerable.Range(0, 3).Select(i => new Note(-i, new string('x', recordBytes))), note => -note.Rank);
+        requestsBefore = server.Calls;
+
+        LoomPage<int, Note>[] pages = await Task.WhenAll(Start(3, async _ => await byRank.All().ToPageAsync(limit)));
+
+        Assert.That(pages.Select(page => page.Items.Select(item => item.Key)), Is.All.EqualTo((int[])[2, 1, 0]));
+        Assert.That(Requests, Is.EqualTo(requests));
+    }
+
+    [TestCase(64, 1)]
+    [TestCase(65, 3)]
+    public async Task Reads_of_a_few_keys_share_a_request(int keys, int requests)
+    {
+        Transaction reads = new([], [.. Enumerable.Repeat(new RangeOperation(KeyRange.Single(name)), keys)], []);
+
+        TransactionResult[] results = await Task.WhenAll(Start(3, _ => client.TransactAsync(reads)));
+
+        Assert.That(results.Select(result => result.Results.Count), Is.All.EqualTo(keys));
+        Assert.That(Requests, Is.EqualTo(requests));
+    }
+
     [Test]
     public async Task A_call_whose_trace_is_recorded_has_a_request_of_its_own()
     {
@@ -283,4 +311,6 @@ internal sealed class BatchTests
         client
             .RangeAsync(new RangeQuery(KeyRange.Single(name)) { Revision = revision }, ReadConsistency.Local)
             .AsTask();
+
+    internal sealed record Note(int Rank, string Text);
 }

@@ -18,6 +18,11 @@ internal static class BankCommand
         "Ratios are to postgres. postgres-csharp runs only transfers. client needs the node: see --node"
     );
 
+    private static readonly Option<string?> Before = new("--before")
+    {
+        Description = "The Loom.Bench.dll of an earlier build, whose embedded members then load and transfer too",
+    };
+
     private static readonly Option<int> Records = Number(
         "--records",
         100_000,
@@ -56,6 +61,7 @@ internal static class BankCommand
         {
             Workloads,
             Systems,
+            Before,
             Records,
             Rounds,
             Seconds,
@@ -78,6 +84,7 @@ internal static class BankCommand
         new(
             [.. Workload.All.IntersectBy(parsed.GetValue(Workloads)!, workload => workload.Name)],
             [.. BankRun.SystemNames.Intersect(parsed.GetValue(Systems)!)],
+            parsed.GetValue(Before),
             parsed.GetValue(Records),
             parsed.GetValue(Rounds),
             TimeSpan.FromSeconds(parsed.GetValue(Seconds)),

@@ -6,6 +6,7 @@ namespace Loom.Bench.Bank;
 internal sealed record BankOptions(
     Workload[] Workloads,
     string[] Systems,
+    string? Before,
     int Records,
     int Rounds,
     TimeSpan Duration,

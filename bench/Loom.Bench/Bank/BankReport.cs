@@ -53,8 +53,8 @@ internal static class BankReport
             ),
             "Each round of loading fills a new map or table that has its indexes already, beside those of the earlier rounds. PostgreSQL loads with a binary `COPY`.",
             "",
-            "| workload | callers | system | per second in each round | median | CPU µs | bytes | failed calls | rate / PostgreSQL | CPU / PostgreSQL | rate / PostgreSQL with C# |",
-            "|---|---|---|---|---|---|---|---|---|---|---|",
+            "| workload | callers | system | per second in each round | median | CPU µs | bytes | failed calls | rate / PostgreSQL | CPU / PostgreSQL | rate / PostgreSQL with C# | CPU / before | written to disks, B |",
+            "|---|---|---|---|---|---|---|---|---|---|---|---|---|",
             .. cells.Select(cell => LocalRow(cell, cells)),
         ];
 
@@ -64,9 +64,14 @@ internal static class BankReport
         double? rate = cell.RatioTo(sql, turn => turn.PerSecond);
         double? cpu = cell.RatioTo(sql, turn => turn.CpuMicrosecondsPerOperation);
         double? rateToCSharp = cell.RatioTo(Baseline(cell, cells, TransferLogic.CSharp), turn => turn.PerSecond);
+        BankCell? before = cells.FirstOrDefault(other => other.Workload == cell.Workload && other.System is EmbeddedSystem { IsEarlierBuild: true });
+        double? cpuToBefore = cell.RatioTo(before, turn => turn.CpuMicrosecondsPerOperation);
+
+        // Files are written in bursts, which a median would leave out.
+        double written = cell.Turns.Average(turn => turn.WrittenBytesPerOperation);
         string callers = cell.Workload.Operation == BankOperation.Load ? "" : Invariant($"{cell.Workload.Callers}");
         return Invariant(
-            $"| {cell.Workload.Title} | {callers} | {cell.System.Title} | {Figures(cell)} | {rate:0.00#} | {cpu:0.00} | {rateToCSharp:0.00} |"
+            $"| {cell.Workload.Title} | {callers} | {cell.System.Title} | {Figures(cell)} | {rate:0.00#} | {cpu:0.00} | {rateToCSharp:0.00} | {cpuToBefore:0.00} | {written:#,#} |"
         );
     }
 

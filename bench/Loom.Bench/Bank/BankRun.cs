@@ -51,6 +51,7 @@ internal sealed class BankRun(BankOptions options)
                 workload.IsWan ? options.Wan : null,
                 workload.HasRivalClient ? Invariant($"http://127.0.0.1:{FreePorts.Take()}") : null
             ),
+            "before" => new EmbeddedSystem(directory, wan: null, clientUrl: null, options.Before),
             "client" => new ClientSystem(directory),
             _ => throw new ArgumentOutOfRangeException(nameof(name)),
         };
@@ -60,7 +61,7 @@ internal sealed class BankRun(BankOptions options)
         BankSystem[] systems =
         [
             .. options
-                .Systems.Select(name => CreateSystem(name, Path.Combine(directory, name), workloads[0]))
+                .Systems.Concat(options.Before is null ? [] : ["before"]).Select(name => CreateSystem(name, Path.Combine(directory, name), workloads[0]))
                 .Where(system => workloads.Any(system.Supports)),
         ];
         try

@@ -92,6 +92,7 @@ internal abstract class BankSystem : IAsyncDisposable
     {
         string line = Invariant($"run {workload.Name} {duration.TotalMilliseconds:0}");
         double cpuBefore = CpuSeconds();
+        long writtenBefore = WrittenBytes();
         CallerResult[] results = await Task.WhenAll(
             callers.Select(process => CallAsync<CallerResult>(process, line, duration, token))
         );
@@ -100,7 +101,7 @@ internal abstract class BankSystem : IAsyncDisposable
             await WaitUntilIdleAsync(token);
         }
 
-        return new Turn(results, CpuSeconds() - cpuBefore);
+        return new Turn(results, CpuSeconds() - cpuBefore, WrittenBytes() - writtenBefore);
     }
 
     /// <summary>
@@ -121,6 +122,8 @@ internal abstract class BankSystem : IAsyncDisposable
             }
         }
     }
+
+    private long WrittenBytes() => Processes.Sum(process => ProcessTree.WrittenBytes(process.Id));
 
     private double CpuSeconds() => Processes.Sum(process => ProcessTree.CpuSeconds(process.Id));
 }

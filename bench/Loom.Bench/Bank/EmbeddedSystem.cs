@@ -12,19 +12,22 @@ namespace Loom.Bench.Bank;
 /// only PostgreSQL's primary has.
 /// </param>
 /// <param name="clientUrl">If set, the leader serves clients there, and a fourth process calls it too.</param>
-internal sealed class EmbeddedSystem(string root, Links? wan, string? clientUrl) : BankSystem
+/// <param name="build">The Loom.Bench.dll of an earlier build that the members run, or null for this one.</param>
+internal sealed class EmbeddedSystem(string root, Links? wan, string? clientUrl, string? build = null) : BankSystem
 {
-    private readonly Members members = new(root, wan, clientUrl);
+    private readonly Members members = new(root, wan, clientUrl, build);
     private ChildProcess[] clients = [];
 
-    public override string Title => "Loom embedded";
+    public override string Title => IsEarlierBuild ? "Loom embedded, before" : "Loom embedded";
+
+    public bool IsEarlierBuild => build is not null;
 
     protected override IReadOnlyList<ChildProcess> Callers =>
         wan is null ? [members.Node(Links.Leader), .. clients] : members.Nodes;
 
     protected override IEnumerable<ChildProcess> Processes => members.Nodes.Concat(clients);
 
-    public override bool Supports(Workload workload) => true;
+    public override bool Supports(Workload workload) => !IsEarlierBuild || (workload.HasOneProcess && workload.Writes);
 
     public override async Task StartAsync(CancellationToken token)
     {
@@ -58,7 +61,7 @@ internal sealed class EmbeddedSystem(string root, Links? wan, string? clientUrl)
         return leader == Links.Leader;
     }
 
-    private sealed class Members(string root, Links? wan, string? clientUrl) : ConsolePeer(root)
+    private sealed class Members(string root, Links? wan, string? clientUrl, string? build) : ConsolePeer(root, build)
     {
         public override string Name => "Loom embedded";
 

@@ -26,6 +26,22 @@ internal static class ProcessTree
         }
     }
 
+    /// <summary>Returns the bytes written to disks so far, in whole pages, also by children that have ended.</summary>
+    public static long WrittenBytes(int process)
+    {
+        const string Field = "write_bytes:";
+        try
+        {
+            string line = File.ReadLines($"/proc/{process}/io").First(one => one.StartsWith(Field, StringComparison.Ordinal));
+            return long.Parse(line.AsSpan(Field.Length), CultureInfo.InvariantCulture) + ChildrenOf(process).Sum(WrittenBytes);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The process has just ended, or belongs to another user, as PostgreSQL's may.
+            return 0;
+        }
+    }
+
     private static IEnumerable<int> ChildrenOf(int process) =>
         File.ReadAllText($"/proc/{process}/task/{process}/children")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)

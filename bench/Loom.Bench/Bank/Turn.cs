@@ -3,13 +3,16 @@ namespace Loom.Bench.Bank;
 /// <summary>What one system did with one workload in one round.</summary>
 /// <param name="Callers">The result of each process that has callers.</param>
 /// <param name="CpuSeconds">The user and system time of all servers and callers.</param>
-internal sealed record Turn(CallerResult[] Callers, double CpuSeconds)
+/// <param name="WrittenBytes">What all servers have written to their disks.</param>
+internal sealed record Turn(CallerResult[] Callers, double CpuSeconds, long WrittenBytes)
 {
     public double PerSecond => Callers.Sum(process => process.PerSecond);
 
     public double CpuMicrosecondsPerOperation => CpuSeconds * 1e6 / Operations;
 
     public double BytesPerOperation => Callers.Sum(process => (double)process.AllocatedBytes) / Operations;
+
+    public double WrittenBytesPerOperation => (double)WrittenBytes / Operations;
 
     public long Failed => Callers.Sum(process => process.Failed);
 

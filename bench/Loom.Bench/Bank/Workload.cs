@@ -35,6 +35,7 @@ internal sealed record Workload(
     [
         new("load", "load, per record", BankOperation.Load),
         new("newest", "the newest 20 by an index", BankOperation.Newest),
+        new("newest-16", "the newest 20 by an index", BankOperation.Newest, 16),
         new("page", "a later page with a cursor", BankOperation.LaterPage),
         new("by-index", "50 records by an index", BankOperation.ByCustomer),
         new("transfer", "transfer, any three", BankOperation.Transfer, 64),

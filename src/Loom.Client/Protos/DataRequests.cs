@@ -5,7 +5,7 @@ namespace Loom.Client.Protos;
 
 internal sealed partial class ReadRequest
 {
-    /// <summary>Whether the response may have more than one value. Only the client knows it: it is not sent.</summary>
+    /// <summary>Whether the response may have more than a few values. Only the client knows it: it is not sent.</summary>
     public bool MayReturnMany { get; init; }
 
     public bool HasUnknownFields =>

@@ -16,6 +16,12 @@ internal static class OperationRequests
     /// </summary>
     private const int MaxNesting = 40;
 
+    /// <summary>
+    /// The max keys of a read that may share a request with other calls (rule P8). The server returns up to 64 KiB for
+    /// such a read, so this many records of nearly 1 KiB fit. With larger ones, the client repeats the read alone.
+    /// </summary>
+    private const int FewKeys = 64;
+
     /// <summary>Returns the request for a range or a read-only transaction.</summary>
     /// <param name="read">The operation.</param>
     /// <param name="maxBytes">The max size of the response, or 0 for no limit.</param>
@@ -24,7 +30,7 @@ internal static class OperationRequests
         {
             Operation = Encode(read),
             MaxBytes = maxBytes,
-            MayReturnMany = read is not RangeOperation { Query.Range.IsSingle: true },
+            MayReturnMany = !ReadsFewKeys(read),
         };
 
     /// <summary>Returns the request for a put, a delete or a transaction that can write.</summary>
@@ -44,6 +50,17 @@ internal static class OperationRequests
 
     private static ByteString Encode(Operation operation) =>
         UnsafeByteOperations.UnsafeWrap(OperationWriter.Encode(operation));
+
+    private static bool ReadsFewKeys(Operation read) =>
+        read switch
+        {
+            // A query that counts its range passes all keys in spite of its limit, and would hold up the other calls.
+            RangeOperation { Query: { Limit: > 0 and <= FewKeys, SkipsCount: true, CountOnly: false } } => true,
+            NestedOperation { Transaction: { Compares.Count: 0, Success: { Count: <= FewKeys } reads } } => reads.All(ReadsOneKey),
+            _ => ReadsOneKey(read),
+        };
+
+    private static bool ReadsOneKey(Operation read) => read is RangeOperation { Query.Range.IsSingle: true };
 
     private static bool ReturnsValues(Operation operation) =>
         operation is NestedOperation { Transaction: var nested }

@@ -1,0 +1,38 @@
+#!/usr/bin/env python3
+"""Builds the program of this folder against a checkout, so that several runs can share it: side.py CHECKOUT FOLDER"""
+import pathlib
+import subprocess
+import sys
+
+PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup>
+    <OutputType>Exe</OutputType>
+    <TargetFramework>net10.0</TargetFramework>
+    <ImplicitUsings>enable</ImplicitUsings>
+    <Nullable>enable</Nullable>
+    <DefineConstants>{constants}</DefineConstants>
+  </PropertyGroup>
+  <ItemGroup>
+    <Compile Include="{source}/Program.cs" />
+    <Compile Include="{source}/SizeSteps.cs;{source}/../Loom.Bench/Bank/Account.cs" Condition="'{constants}' != ''" />
+    <ProjectReference Include="{checkout}/src/Loom.Store/Loom.Store.csproj" />
+    <Using Include="Loom" />
+    <Using Include="Loom.Store" />
+  </ItemGroup>
+</Project>"""
+
+
+def build(checkout, folder):
+    if checkout.endswith(".dll"):
+        return checkout
+    folder.mkdir(exist_ok=True)
+    source = pathlib.Path(__file__).resolve().parent
+    checkout = pathlib.Path(checkout).resolve()
+    constants = "HAS_LOAD" if (checkout / "src/Loom.Core/Records/LoomMap.Load.cs").exists() else ""
+    (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=checkout, constants=constants))
+    subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
+    return folder / "bin/Release/net10.0/side.dll"
+
+
+if __name__ == "__main__":
+    print(build(sys.argv[1], pathlib.Path(sys.argv[2])))
