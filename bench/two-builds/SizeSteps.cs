@@ -118,16 +118,14 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
     {
         const int InCommit = 200;
         const long Prime = 611_953;
-        return ForAsync(records / InCommit, callers: 4, commit =>
-            store.CommitAsync(t =>
+        return ForAsync(records / InCommit, callers: 4, commit => store.CommitAsync(t =>
             {
                 for (int i = commit * InCommit; i < (commit + 1) * InCommit; i++)
                 {
                     long id = i * Prime % records;
                     t.Put(accounts, id, BankAccount.Open(id, records).Post(100));
                 }
-            })
-        );
+            }));
     }
 
     private async Task ChangeDatesAsync()

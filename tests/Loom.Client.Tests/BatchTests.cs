@@ -209,11 +209,17 @@ internal sealed class BatchTests
     [TestCase(20, 10, 1)]
     [TestCase(100, 10, 3)]
     [TestCase(20, 30_000, 1 + 3)]
-    public async Task Queries_share_a_request_unless_their_limit_or_their_records_are_large(int limit, int recordBytes, int requests)
+    public async Task Queries_share_a_request_unless_their_limit_or_their_records_are_large(
+        int limit,
+        int recordBytes,
+        int requests
+    )
     {
         LoomMap<int, Note> notes = new(client, name);
         LoomIndex<int, int, Note> byRank = notes.AddIndex("rank", note => note.Rank);
-        await notes.LoadAsync(Enumerable.Range(0, 3).Select(i => new Note(-i, new string('x', recordBytes))), note => -note.Rank);
+        await notes.LoadAsync(Enumerable.Range(0, 3).Select(i => new Note(-i, new string('x', recordBytes))), note =>
+            -note.Rank
+        );
         requestsBefore = server.Calls;
 
         LoomPage<int, Note>[] pages = await Task.WhenAll(Start(3, async _ => await byRank.All().ToPageAsync(limit)));

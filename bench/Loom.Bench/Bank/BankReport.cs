@@ -64,7 +64,9 @@ internal static class BankReport
         double? rate = cell.RatioTo(sql, turn => turn.PerSecond);
         double? cpu = cell.RatioTo(sql, turn => turn.CpuMicrosecondsPerOperation);
         double? rateToCSharp = cell.RatioTo(Baseline(cell, cells, TransferLogic.CSharp), turn => turn.PerSecond);
-        BankCell? before = cells.FirstOrDefault(other => other.Workload == cell.Workload && other.System is EmbeddedSystem { IsEarlierBuild: true });
+        BankCell? before = cells.FirstOrDefault(other =>
+            other.Workload == cell.Workload && other.System is EmbeddedSystem { IsEarlierBuild: true }
+        );
         double? cpuToBefore = cell.RatioTo(before, turn => turn.CpuMicrosecondsPerOperation);
 
         // Files are written in bursts, which a median would leave out.

@@ -61,7 +61,8 @@ internal sealed class BankRun(BankOptions options)
         BankSystem[] systems =
         [
             .. options
-                .Systems.Concat(options.Before is null ? [] : ["before"]).Select(name => CreateSystem(name, Path.Combine(directory, name), workloads[0]))
+                .Systems.Concat(options.Before is null ? [] : ["before"])
+                .Select(name => CreateSystem(name, Path.Combine(directory, name), workloads[0]))
                 .Where(system => workloads.Any(system.Supports)),
         ];
         try

@@ -32,8 +32,10 @@ internal static class ProcessTree
         const string Field = "write_bytes:";
         try
         {
-            string line = File.ReadLines($"/proc/{process}/io").First(one => one.StartsWith(Field, StringComparison.Ordinal));
-            return long.Parse(line.AsSpan(Field.Length), CultureInfo.InvariantCulture) + ChildrenOf(process).Sum(WrittenBytes);
+            string line = File.ReadLines($"/proc/{process}/io")
+                .First(one => one.StartsWith(Field, StringComparison.Ordinal));
+            return long.Parse(line.AsSpan(Field.Length), CultureInfo.InvariantCulture)
+                + ChildrenOf(process).Sum(WrittenBytes);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -56,7 +56,9 @@ internal static class OperationRequests
         {
             // A query that counts its range passes all keys in spite of its limit, and would hold up the other calls.
             RangeOperation { Query: { Limit: > 0 and <= FewKeys, SkipsCount: true, CountOnly: false } } => true,
-            NestedOperation { Transaction: { Compares.Count: 0, Success: { Count: <= FewKeys } reads } } => reads.All(ReadsOneKey),
+            NestedOperation { Transaction: { Compares.Count: 0, Success: { Count: <= FewKeys } reads } } => reads.All(
+                ReadsOneKey
+            ),
             _ => ReadsOneKey(read),
         };
 

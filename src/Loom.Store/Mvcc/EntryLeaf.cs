@@ -92,10 +92,32 @@ internal ref struct EntryReader(ReadOnlySpan<byte> entries)
 
         Shared = (int)Varint.Take(ref rest);
         keyLength = Shared + ZeroRuns.Take(ref rest, key[Shared..]);
+        ReadLife(rest);
+        return true;
+    }
+
+    /// <summary>
+    /// Passes the next entry if it shares more than <paramref name="common"/> bytes with the current one. Both then compare
+    /// alike with a key that has just that many bytes in common with the current one, so a search need not decode it.
+    /// </summary>
+    /// <remarks>It sets <see cref="Life"/> but not <see cref="Key"/>. Repeat it until it fails before the next <see cref="MoveNext"/>.</remarks>
+    public bool TrySkip(int common)
+    {
+        ReadOnlySpan<byte> rest = Rest;
+        if (rest.IsEmpty || (int)Varint.Take(ref rest) <= common)
+        {
+            return false;
+        }
+
+        ReadLife(rest[ZeroRuns.SizeOf(rest)..]);
+        return true;
+    }
+
+    private void ReadLife(ReadOnlySpan<byte> rest)
+    {
         long birth = (long)Varint.Take(ref rest);
         long age = (long)Varint.Take(ref rest);
         Life = new(birth, age == 0 ? EntryLife.Never : birth + age);
         Rest = rest;
-        return true;
     }
 }

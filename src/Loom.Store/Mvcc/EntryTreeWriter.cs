@@ -99,6 +99,11 @@ internal sealed partial class EntryTree
                 break;
             }
 
+            while (next.TrySkip(common))
+            {
+                // This entry is before the new one too.
+            }
+
             shared = common;
             offset = entries.Length - next.Rest.Length;
         }
@@ -138,6 +143,11 @@ internal sealed partial class EntryTree
             }
 
             summary = summary.With(life);
+            int common = entry.Key.CommonPrefixLength(key);
+            while (entry.TrySkip(common))
+            {
+                summary = summary.With(entry.Life);
+            }
         }
 
         return summary.Live == leaf.Summary.Live - 1

@@ -52,6 +52,21 @@ internal static class ZeroRuns
         }
     }
 
+    /// <summary>Returns the size of the encoded bytes at the start of <paramref name="encoded"/>, without decoding them.</summary>
+    public static int SizeOf(ReadOnlySpan<byte> encoded)
+    {
+        ReadOnlySpan<byte> rest = encoded;
+        int runBytes;
+        do
+        {
+            int head = (int)Varint.Take(ref rest);
+            runBytes = head & 1;
+            rest = rest[((head >> 1) + runBytes)..];
+        } while (runBytes > 0);
+
+        return encoded.Length - rest.Length;
+    }
+
     private static void PutLiteral(ref Span<byte> rest, scoped ReadOnlySpan<byte> literal, bool hasRun)
     {
         Varint.Put(ref rest, ((uint)literal.Length << 1) | (hasRun ? 1u : 0));
