@@ -53,7 +53,7 @@ internal static class BankReport
             ),
             "Each round of loading fills a new map or table that has its indexes already, beside those of the earlier rounds. PostgreSQL loads with a binary `COPY`.",
             "",
-            "| workload | callers | system | per second in each round | median | CPU µs | bytes | failed calls | rate / PostgreSQL | CPU / PostgreSQL | rate / PostgreSQL with C# | CPU / before | written to disks, B |",
+            "| workload | callers | system | per second in each round | median | CPU µs | bytes | failed calls | rate / PostgreSQL | CPU / PostgreSQL | rate / PostgreSQL with C# | CPU / before | written to files, B |",
             "|---|---|---|---|---|---|---|---|---|---|---|---|---|",
             .. cells.Select(cell => LocalRow(cell, cells)),
         ];

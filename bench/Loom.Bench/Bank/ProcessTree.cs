@@ -26,10 +26,11 @@ internal static class ProcessTree
         }
     }
 
-    /// <summary>Returns the bytes written to disks so far, in whole pages, also by children that have ended.</summary>
+    /// <summary>Returns the bytes written to files so far, also by children that have ended.</summary>
     public static long WrittenBytes(int process)
     {
-        const string Field = "write_bytes:";
+        // The field write_bytes would count a whole block of the page cache, which may be megabytes, for each small write.
+        const string Field = "wchar:";
         try
         {
             string line = File.ReadLines($"/proc/{process}/io")

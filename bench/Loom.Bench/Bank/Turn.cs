@@ -3,7 +3,7 @@ namespace Loom.Bench.Bank;
 /// <summary>What one system did with one workload in one round.</summary>
 /// <param name="Callers">The result of each process that has callers.</param>
 /// <param name="CpuSeconds">The user and system time of all servers and callers.</param>
-/// <param name="WrittenBytes">What all servers have written to their disks.</param>
+/// <param name="WrittenBytes">What all servers have written to files.</param>
 internal sealed record Turn(CallerResult[] Callers, double CpuSeconds, long WrittenBytes)
 {
     public double PerSecond => Callers.Sum(process => process.PerSecond);
