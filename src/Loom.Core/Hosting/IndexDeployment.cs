@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Threading.Channels;
 using Loom.Store.Diagnostics;
 using Loom.Store.Locks;
 using Loom.Store.Model;
@@ -8,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>Brings the store's indexes in line with one declared map, once after the host has started (rule X7).</summary>
+/// <summary>Brings the store's indexes in line with one declared map, after the host has started (rule X7).</summary>
 /// <remarks>
 /// It defines the map's indexes, which the store then builds. It checks them against this application's code, unless a
 /// process with the same version of the map has done that. And it drops those that the map has removed or replaced.
@@ -24,7 +22,8 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
     private readonly HashSet<string> reported = [];
 
     // The indexes to drop. They are chosen once, because one that is defined later belongs to a later release.
-    private List<StoredIndex>? retired;
+    // They are watched while the host runs, because one late call of an old server defines its index again.
+    private HashSet<string>? retired;
 
     /// <summary>Works until all is done. It logs errors and retries, and throws only after the token is cancelled.</summary>
     public async Task RunAsync(CancellationToken stopping)
@@ -61,7 +60,8 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
     private async Task<bool> TryFinishAsync(CancellationToken ct)
     {
         retired ??= await BeginAsync(ct).ConfigureAwait(false);
-        StoredIndex[] stored = await definitions.DefineMissingAsync(ct).ConfigureAwait(false);
+        StoredIndex[] stored =
+            unfinished.Count > 0 ? await definitions.DefineMissingAsync(ct).ConfigureAwait(false) : [];
         foreach (IndexLayout own in unfinished.ToArray())
         {
             if (own.In(stored) is { } state && await TryFinishAsync(own, state, ct).ConfigureAwait(false))
@@ -72,20 +72,16 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
 
         // The check of the records may have taken long, and a drop must go by the newest use.
         stored = retired.Count == 0 ? stored : await definitions.ReadAsync(ct).ConfigureAwait(false);
-        foreach (StoredIndex old in retired.ToArray())
+        foreach (StoredIndex old in stored.Where(one => retired.Contains(one.Id)))
         {
-            StoredIndex? now = Array.Find(stored, one => one.Id == old.Id);
-            if (now is null || await definitions.TryRetireAsync(now, stored, ct).ConfigureAwait(false))
-            {
-                retired.Remove(old);
-            }
+            await definitions.TryRetireAsync(old, stored, ct).ConfigureAwait(false);
         }
 
         return unfinished.Count + retired.Count == 0;
     }
 
     /// <summary>Starts the checks that are due, and returns the indexes to drop.</summary>
-    private async Task<List<StoredIndex>> BeginAsync(CancellationToken ct)
+    private async Task<HashSet<string>> BeginAsync(CancellationToken ct)
     {
         StoredIndex[] stored = await definitions.ReadAsync(ct).ConfigureAwait(false);
         foreach (IndexLayout own in map.All)
@@ -98,7 +94,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
             }
         }
 
-        return [.. stored.Where(map.Retires)];
+        return [.. stored.Where(map.Retires).Select(old => old.Id)];
     }
 
     private async Task<bool> TryFinishAsync(IndexLayout own, StoredIndex state, CancellationToken ct)

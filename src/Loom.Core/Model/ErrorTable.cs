@@ -306,8 +306,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.ImportRefused,
             "import refused",
-            "The cluster has other data, or a later run of loom import has taken over, or the source's history is not consistent.",
-            "Import into a new cluster, from one source."
+            "The cluster has other data or indexes, or a later run of loom import has taken over, or the source's history is not consistent.",
+            "Import into a new cluster, from one source, before an application starts on it."
         ),
         new(
             LoomErrorCode.EmptyBackup,

@@ -62,8 +62,8 @@ internal sealed class HistoryRoom(
     /// </summary>
     private const double KeyCapacityShareOfMemory = 0.55;
 
-    /// <summary>The share of the process's memory that a start may need for the indexed values of old versions.</summary>
-    private const double OldTailShareOfMemory = 0.15;
+    /// <summary>A start needs the indexed values of old versions. They may take what the keys leave free, or this share.</summary>
+    private const double OldTailShareOfMemory = 0.05;
 
     /// <summary>The share of the process's memory that the budget of one write may be at most.</summary>
     private const double WriteShareOfMemory = 0.125;
@@ -225,7 +225,7 @@ internal sealed class HistoryRoom(
         // Deleted keys and entries leave the memory only with their history. The last compaction must have had its effect.
         bool mayFreeKeys = state.Index.KeyCount > state.Index.LiveKeys || state.Index.OldTails.Bytes > 0;
         bool needsKeyRoom = FreeKeyBytes <= 0 && mayFreeKeys && machine.Trimming.Done >= state.CompactRevision;
-        if (needsKeyRoom || state.Index.OldTails.Bytes > OldTailShareOfMemory * MemoryBytes)
+        if (needsKeyRoom || state.Index.OldTails.Bytes > Math.Max(FreeKeyBytes, OldTailShareOfMemory * MemoryBytes))
         {
             return RevisionThatDrops(0, (state.HistoryVersions + 3) / 4);
         }

@@ -26,6 +26,15 @@ internal sealed class EntryArena
     /// <summary>The memory of all trees. Any thread may read it.</summary>
     public long Bytes { get; set; }
 
+    /// <summary>The size of the encoded entries in all trees. Any thread may read it.</summary>
+    public long EntryBytes { get; set; }
+
+    /// <summary>
+    /// The memory that the same entries may take after a restart, or after deletes. Both can turn full leaves into twice as
+    /// many half-empty ones, each with its own objects and first key.
+    /// </summary>
+    public long WorstCaseBytes => Math.Max(Bytes, 3 * EntryBytes);
+
     /// <summary>The buffer in which the writer encodes the next content of a leaf.</summary>
     public ArrayBufferWriter<byte> Draft { get; } = new();
 
@@ -65,6 +74,7 @@ internal sealed class EntryArena
     public void Release(EntryTree tree)
     {
         Bytes -= tree.Bytes;
+        EntryBytes -= tree.EntryBytes;
         branches = new(PooledBranches);
     }
 

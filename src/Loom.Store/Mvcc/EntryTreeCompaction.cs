@@ -86,7 +86,7 @@ internal sealed partial class EntryTree
         BeginDraft(first.Entries).Write(second.Entries);
         EntryLeaf joined = Fill(first, arena.Draft.WrittenSpan);
         branch.Children[left] = new(joined, branch.Children[left].Separator, joined.Summarize());
-        AddBytes(-second.MemoryBytes);
+        AddBytes(-second.MemoryBytes, -second.Entries.Length);
         RemoveChild(branch, left + 1);
     }
 

@@ -11,6 +11,9 @@ internal sealed partial class EntryTree
     /// <summary>The memory that the tree takes.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The size of its encoded entries.</summary>
+    public long EntryBytes { get; private set; }
+
     /// <summary>Adds an entry. If it is live, the key must have no other live entry.</summary>
     public void Add(ReadOnlySpan<byte> key, EntryLife life) => Change(key, life, isNew: true);
 
@@ -202,15 +205,17 @@ internal sealed partial class EntryTree
     /// <summary>Returns a leaf with these entries, to be used in place of <paramref name="old"/>.</summary>
     private EntryLeaf Fill(EntryLeaf old, ReadOnlySpan<byte> entries)
     {
-        int before = old.MemoryBytes;
+        AddBytes(-old.MemoryBytes, -old.Entries.Length);
         EntryLeaf own = arena.Replace(old);
         own.Assign(entries);
-        AddBytes(own.MemoryBytes - before);
+        AddBytes(own.MemoryBytes, entries.Length);
         return own;
     }
 
-    private void AddBytes(long bytes)
+    private void AddBytes(long bytes, long ofEntries = 0)
     {
+        EntryBytes += ofEntries;
+        arena.EntryBytes += ofEntries;
         Bytes += bytes;
         arena.Bytes += bytes;
     }

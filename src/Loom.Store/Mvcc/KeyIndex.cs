@@ -61,10 +61,10 @@ internal sealed partial class KeyIndex
     public long SlabBytes => entries.Bytes + histories.Bytes + tails.Bytes + Secondary.Bytes;
 
     /// <summary>The bytes that keys, tails and index entries take now, including those that are not trimmed yet.</summary>
-    public long KeyBytes => entries.UsedBytes + tails.UsedBytes + Secondary.Bytes;
+    public long KeyBytes => entries.UsedBytes + tails.UsedBytes + Secondary.WorstCaseBytes;
 
     /// <summary>The bytes of all blocks for keys. A free block is reused only for a key of about the same length.</summary>
-    public long KeyCapacityBytes => entries.Bytes + tails.Bytes + Secondary.Bytes;
+    public long KeyCapacityBytes => entries.Bytes + tails.Bytes + Secondary.WorstCaseBytes;
 
     /// <summary>The number of keys, including deleted keys that are not trimmed yet.</summary>
     public long KeyCount => entries.UsedBlocks;

@@ -19,6 +19,9 @@ internal sealed class SecondaryIndexes
     /// <inheritdoc cref="EntryArena.Bytes"/>
     public long Bytes => arena.Bytes;
 
+    /// <inheritdoc cref="EntryArena.WorstCaseBytes"/>
+    public long WorstCaseBytes => arena.WorstCaseBytes;
+
     /// <summary>Returns the same index with an empty set of entries in this replica.</summary>
     public CatalogIndex Open(CatalogIndex index) => index with { Entries = new(arena, index.Definition.IsUnique) };
 

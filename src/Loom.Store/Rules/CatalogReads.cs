@@ -7,6 +7,9 @@ namespace Loom.Store.Rules;
 /// <summary>Answers a read of the catalog (<see cref="RangeSource.Catalog"/>).</summary>
 internal static class CatalogReads
 {
+    /// <summary>The charge for writing a byte of a definition as JSON. A full catalog takes half the budget of a read.</summary>
+    private const long WorkPerByte = 16;
+
     /// <summary>Lists the present indexes of the maps whose records all lie in a range. Each key is the name of a map.</summary>
     public static RangeResult Run(KeyRange range, IReadState state)
     {
@@ -16,9 +19,10 @@ internal static class CatalogReads
         List<KeyValue> pairs = [];
         foreach (CatalogIndex index in isOneMap ? state.Catalog.Of(range.Start[..nameLength]) : state.Catalog.All)
         {
-            state.Meter?.Charge((long)WorkMeter.VisitBytes * index.Bytes);
+            state.Meter?.Charge(WorkMeter.SeekBytes + (2 * index.Map.Name.Length));
             if (!index.IsDropped && range.Covers(index.Map.Records))
             {
+                state.Meter?.Charge(WorkPerByte * index.Bytes);
                 byte[] json = Describe(index, state).Write();
                 state.Hold(ResponseBound.PairBytes + index.Map.Name.Length + json.Length);
                 pairs.Add(new(index.Map.Name, json, default, default, 0, LeaseId.None));

@@ -45,10 +45,13 @@ internal static class CatalogRule
     /// <summary>Stages a new or changed line of the catalog. Returns the code of a refusal, or 0.</summary>
     public static LoomErrorCode Set(CatalogIndex index, StagedView state)
     {
+        // Builds and notes get more room than new indexes, so that a full catalog stops no build.
+        bool isNew = state.Catalog.Of(index.Map.Name).InSlot(index.Slot) is null;
+        long maxBytes = isNew ? Catalog.MaxBytes : 2 * Catalog.MaxBytes;
         state.Meter.Charge(index.Bytes);
         state.Batch.Indexes.Changed.Add(index);
         state.Batch.Indexes.Catalog = state.Catalog.With(index);
-        return state.Catalog.Bytes > Catalog.MaxBytes ? LoomErrorCode.TooManyIndexes : 0;
+        return state.Catalog.Bytes > maxBytes ? LoomErrorCode.TooManyIndexes : 0;
     }
 
     private static LoomErrorCode Define(IndexOperation operation, StagedView state)

@@ -87,9 +87,10 @@ internal static class ImportRule
 
     private static LoomErrorCode Begin(ImportBegin begin, StagedView state)
     {
+        // Imported records have no tails, so an index that exists already would miss them.
         bool mayBegin = state.Import is { } running
             ? running.Source == begin.Source
-            : state.Revision == MachineState.Initial.Revision && state.Leases.Count == 0;
+            : state.Revision == MachineState.Initial.Revision && state.Leases.Count == 0 && state.Catalog.IsEmpty;
         state.Batch.SetImport(new ImportState(begin.Source, begin.Run, state.Import?.NextSub ?? 0));
         return mayBegin ? 0 : LoomErrorCode.ImportRefused;
     }

@@ -12,6 +12,9 @@ internal static class IndexBuildRule
 {
     private const int PageKeys = 256;
 
+    /// <summary>The max work of a selector on one record. It is the same in any step, whatever that step's budget is.</summary>
+    private const long MaxRecordWork = WorkBudget.MinBytes / 4;
+
     /// <summary>Reads the records of a range, a page at a time. Each member also does so before apply (rule S9).</summary>
     public static IEnumerable<KeyValue> Read(KeyRange range, IReadState state)
     {
@@ -41,10 +44,9 @@ internal static class IndexBuildRule
             return 0;
         }
 
-        RecordValues computed = new(state.Meter);
         foreach (KeyValue record in Read(records, state))
         {
-            if (record.ModRevision.Number <= index.DefinedAt && !TryFill(index, record, computed, state))
+            if (record.ModRevision.Number <= index.DefinedAt && !TryFill(index, record, state))
             {
                 return LoomErrorCode.RequestTooLarge;
             }
@@ -71,7 +73,7 @@ internal static class IndexBuildRule
     }
 
     /// <summary>Gives a record its fill key, if it has none. Returns false if its id is too long for any entry.</summary>
-    private static bool TryFill(CatalogIndex index, KeyValue record, RecordValues computed, StagedView state)
+    private static bool TryFill(CatalogIndex index, KeyValue record, StagedView state)
     {
         byte[] key = index.FillKey(index.Map.IdOf(record.Key).Span);
         if (state.TryGetHead(key, out _))
@@ -82,10 +84,9 @@ internal static class IndexBuildRule
         // A record that a put could not store must not stop the build, or one such record would keep a unique index from
         // protecting all others. Queries fail and name it, until it is corrected or deleted.
         ReadOnlyMemory<byte> id = index.Map.IdOfFillKey(key);
-        bool fits =
-            computed.Compute([index], id, record.Value) == 0
-            && FitBesideOthers(index.Map, record, computed.Values, state);
-        List<TailValue> values = fits ? computed.Values : [new(index.Slot, MapKeys.UnknownValue)];
+        List<TailValue>? computed = TryCompute(index, id, record.Value, state.Meter);
+        bool fits = computed is not null && FitBesideOthers(index.Map, record, computed, state);
+        List<TailValue> values = fits ? computed! : [new(index.Slot, MapKeys.UnknownValue)];
         if (values.Count > 0)
         {
             state.Batch.Put(key, default, create: state.Batch.BeginRevision + 1, version: 1, lease: 0);
@@ -95,6 +96,30 @@ internal static class IndexBuildRule
         }
 
         return fits || RecordValues.Fit([index], id, values);
+    }
+
+    /// <summary>Returns the values of a record, or null if the selector cannot read it, or needs too much work.</summary>
+    private static List<TailValue>? TryCompute(
+        CatalogIndex index,
+        ReadOnlyMemory<byte> id,
+        ReadOnlyMemory<byte> stored,
+        WorkMeter meter
+    )
+    {
+        WorkMeter own = new(MaxRecordWork + stored.Length);
+        RecordValues computed = new(own);
+        bool isComputed;
+        try
+        {
+            isComputed = computed.Compute([index], id, stored) == 0;
+        }
+        catch (WorkExceededException)
+        {
+            isComputed = false;
+        }
+
+        meter.Charge(Math.Min(own.Used, own.Budget));
+        return isComputed ? computed.Values : null;
     }
 
     /// <summary>Returns whether a record stays within the limits with these values and all that it has already.</summary>

@@ -56,6 +56,13 @@ internal sealed class HintCodec
     /// </summary>
     public ReadOnlySpan<byte> Blocks => blocks.WrittenSpan;
 
+    /// <summary>Writes the finished blocks to a file, and forgets them.</summary>
+    public void MoveTo(Stream file)
+    {
+        file.Write(Blocks);
+        blocks.ResetWrittenCount();
+    }
+
     private static ReadOnlySpan<byte> Magic => "LMHB"u8;
 
     /// <summary>

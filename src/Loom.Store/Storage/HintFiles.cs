@@ -19,6 +19,9 @@ internal sealed class HintFiles(string directory, int segmentBytes)
 {
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
 
+    /// <summary>Hints are written in parts of this size. With long keys or tails, all would be as large as their records.</summary>
+    private const int WriteBytes = 256 << 10;
+
     private readonly string path = Path.Combine(directory, "hints");
 
     public long EndOfFile(long address) => ((address / segmentBytes) + 1) * segmentBytes;
@@ -75,17 +78,26 @@ internal sealed class HintFiles(string directory, int segmentBytes)
         bool isIntact = true;
         Read(from, until, null, (first, end) =>
         {
+            using FileStream file = new(PathOf(first / segmentBytes), FileMode.Append, FileAccess.Write, Shared, 0);
             HintCodec codec = new();
             codec.Begin(first);
-            scan.Run(first, end, codec.Add, (damage, next) =>
+            scan.Run(first, end, Add, (damage, next) =>
             {
                 isIntact = false;
                 codec.End(damage);
                 codec.Begin(next);
             });
             codec.End(end);
-            using FileStream file = new(PathOf(first / segmentBytes), FileMode.Append, FileAccess.Write, Shared, 0);
-            file.Write(codec.Blocks);
+            codec.MoveTo(file);
+
+            void Add(long place, RecordKey at, ReadOnlyMemory<byte> stored)
+            {
+                codec.Add(place, at, stored);
+                if (codec.Blocks.Length >= WriteBytes)
+                {
+                    codec.MoveTo(file);
+                }
+            }
         });
         return isIntact;
     }

@@ -88,6 +88,10 @@ internal sealed class DeclaredMapTests
         await next.Users.PutAsync(2, new User("bob", 2));
         Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
 
+        await UntilDroppedAsync(test, "age built");
+
+        // A last write of the old server brings the index back, but not for good.
+        await old.Users.PutAsync(1, new User("ann", 1));
         await old.DisposeAsync();
         await UntilDroppedAsync(test, "age built");
 

@@ -62,6 +62,36 @@ internal sealed class IndexBuildTests
         await UntilBuiltAsync(cluster[leader], 2 * Records);
     }
 
+    [Test]
+    public async Task A_record_that_is_too_costly_to_index_stops_no_build()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await store.PutAsync(RawIndexes.Tagged(Map.Record("1"u8), 150_000));
+        IndexTerm costly = new(
+            TermKind.Trim,
+            new IndexTerm(TermKind.Lower, new IndexTerm(TermKind.Upper, RawIndexes.Tag))
+        );
+        await store.ApplyAsync(RawIndexes.OfTags("m", "tags", costly));
+
+        await UntilBuiltAsync(store, entries: 1);
+        Assert.That(store.IndexesOf("m")[0].UnknownRecords, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task An_import_cannot_begin_in_a_store_that_has_an_index()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        Store.Commands.ImportBegin begin = new(1, 1);
+        await store.ApplyAsync(Define);
+        await Assert.ThatAsync(
+            async () => await store.Replica.ProposeAsync(begin, default),
+            ErrorCode.IsThrown(LoomErrorCode.ImportRefused)
+        );
+
+        await store.ApplyAsync(Define with { Action = IndexAction.Drop });
+        await store.Replica.ProposeAsync(begin, default);
+    }
+
     private static async Task FillAsync(LoomStore store, int idLength = 0)
     {
         IEnumerable<byte[]> keys = Enumerable

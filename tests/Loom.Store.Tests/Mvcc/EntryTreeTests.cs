@@ -50,7 +50,7 @@ internal sealed class EntryTreeTests
             arena.Publish();
         }
 
-        Assert.That(arena.Bytes, Is.Zero);
+        Assert.That(arena.WorstCaseBytes, Is.Zero);
 
         void Toggle(int key, long revision)
         {
@@ -129,5 +129,29 @@ internal sealed class EntryTreeTests
         });
 
         Assert.That(read.Select(key => Encoding.UTF8.GetString(key)), Is.EqualTo(keys));
+    }
+
+    /// <summary>A start adds entries in the order of their records, which may be the reverse of their own.</summary>
+    [Test]
+    public void The_same_entries_in_another_order_stay_within_the_worst_case([Values(0, 130)] int padding)
+    {
+        byte[][] keys =
+        [
+            .. Enumerable.Range(0, 10_000).Select(i => Encoding.UTF8.GetBytes($"{i:d9}{new string('x', padding)}")),
+        ];
+        EntryArena ascending = Fill(keys);
+
+        Assert.That(
+            Fill([.. Enumerable.Reverse(keys)]).Bytes,
+            Is.InRange(ascending.Bytes + 1, ascending.WorstCaseBytes)
+        );
+
+        static EntryArena Fill(byte[][] keys)
+        {
+            EntryArena arena = new();
+            EntryTree tree = new(arena);
+            Array.ForEach(keys, key => tree.Add(key, new(1)));
+            return arena;
+        }
     }
 }
