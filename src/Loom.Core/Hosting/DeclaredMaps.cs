@@ -1,5 +1,3 @@
-using Loom.Store.Diagnostics;
-using Loom.Store.Locks;
 using Loom.Store.Records;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,3 @@
-using System.Text;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;

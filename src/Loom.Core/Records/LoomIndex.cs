@@ -1,4 +1,3 @@
-using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Store.Diagnostics;
-using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;

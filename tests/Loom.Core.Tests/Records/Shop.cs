@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Serialization;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
-using Loom.Store.Rules;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.TestSupport.RawIndexes;
