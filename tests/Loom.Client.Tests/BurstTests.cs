@@ -83,7 +83,7 @@ internal sealed class BurstTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_page_takes_one_round_trip_and_by_an_index_two()
+    public async Task A_page_takes_one_round_trip_also_by_an_index()
     {
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
@@ -95,7 +95,7 @@ internal sealed class BurstTests
         int before = server.Calls;
         LoomPage<int, int> first = await backwards.All().ToPageAsync(50);
         LoomPage<int, int> second = await backwards.All().ToPageAsync(50, first.NextCursor);
-        Assert.That(server.Calls - before, Is.EqualTo(4));
+        Assert.That(server.Calls - before, Is.EqualTo(2));
         Assert.That(
             first.Items.Concat(second.Items).Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(20, 100).Reverse())
@@ -107,7 +107,7 @@ internal sealed class BurstTests
     }
 
     [Test]
-    public async Task The_newest_twenty_and_fifty_records_of_one_value_take_two_requests_each()
+    public async Task The_newest_twenty_and_fifty_records_of_one_value_take_one_request_each()
     {
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
@@ -118,11 +118,11 @@ internal sealed class BurstTests
         int before = server.Calls;
         LoomPage<int, int> newest = await byFifty.All().Descending().ToPageAsync(20);
         Assert.That(newest.Items.Select(record => record.Key), Is.EqualTo(Enumerable.Range(130, 20).Reverse()));
-        Assert.That(server.Calls - before, Is.EqualTo(2));
+        Assert.That(server.Calls - before, Is.EqualTo(1));
 
         before = server.Calls;
         Assert.That(await byFifty.EqualTo(1).ToListAsync(), Has.Count.EqualTo(50));
-        Assert.That(server.Calls - before, Is.EqualTo(2));
+        Assert.That(server.Calls - before, Is.EqualTo(1));
     }
 
     [Test]
