@@ -66,7 +66,7 @@ internal static class MapSearch
             : MapKeys.PartOf(key.Span, out int length) switch
             {
                 MapPart.Record => new MapKeys(key[..length]).Records.End,
-                MapPart.Fill => KeyRange.Prefix(key[..(length + "/~fill/".Length)]).End,
+                MapPart.Fill => new MapKeys(key[..length]).AllFillKeys.End,
                 _ => (byte[])[.. key.Span, 0],
             };
 }

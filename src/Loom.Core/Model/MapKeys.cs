@@ -51,6 +51,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public KeyRange Records => KeyRange.Prefix(Join(RecordsMark));
 
+    public KeyRange AllFillKeys => KeyRange.Prefix(Join(FillMark));
+
     /// <summary>All keys of the map.</summary>
     public KeyRange Whole => KeyRange.Prefix(Join("/"u8));
 

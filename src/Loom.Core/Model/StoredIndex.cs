@@ -11,9 +11,6 @@ internal sealed record StoredIndex(string Id, IndexDefinition Definition)
     [JsonIgnore]
     public string Name => Definition.Name;
 
-    /// <summary>The store's revision when the index was defined.</summary>
-    public long DefinedAt { get; init; }
-
     /// <summary>The first revision at which every record has its entries, or 0 during the build.</summary>
     public long BuiltAt { get; init; }
 

@@ -40,7 +40,6 @@ internal static class CatalogReads
     private static StoredIndex Describe(CatalogIndex index, IReadState state) =>
         new(index.Id, index.Definition)
         {
-            DefinedAt = index.DefinedAt,
             BuiltAt = index.BuiltAt,
             UsedAt = index.UsedAt,
             VerifiedVersion = index.VerifiedVersion,
