@@ -25,7 +25,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
     // They are watched while the host runs, because one late call of an old server defines its index again.
     private HashSet<string>? retired;
 
-    /// <summary>Works until all is done. It logs errors and retries, and throws only after the token is cancelled.</summary>
+    /// <summary>Works while an index is unfinished or must be watched. It logs errors and retries, and throws only after the token is cancelled.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
         string? lastError = null;
@@ -64,7 +64,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
             unfinished.Count > 0 ? await definitions.DefineMissingAsync(ct).ConfigureAwait(false) : [];
         foreach (IndexLayout own in unfinished.ToArray())
         {
-            if (own.In(stored) is { } state && await TryFinishAsync(own, state, ct).ConfigureAwait(false))
+            if (own.In(stored) is { } state && await TryVerifyAsync(own, state, ct).ConfigureAwait(false))
             {
                 unfinished.Remove(own);
             }
@@ -97,7 +97,8 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
         return [.. stored.Where(map.Retires).Select(old => old.Id)];
     }
 
-    private async Task<bool> TryFinishAsync(IndexLayout own, StoredIndex state, CancellationToken ct)
+    /// <summary>Checks one index, and logs what is wrong with it. Returns true once it is built and this process may query it.</summary>
+    private async Task<bool> TryVerifyAsync(IndexLayout own, StoredIndex state, CancellationToken ct)
     {
         IndexVerifier? verifier = verifiers.GetValueOrDefault(own);
         await (verifier?.RunAsync(ct) ?? Task.CompletedTask).ConfigureAwait(false);

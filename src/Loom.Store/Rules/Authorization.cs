@@ -127,7 +127,7 @@ internal static class Authorization
         && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number));
 
     /// <summary>
-    /// An index reads all records of its map, refuses writes to them, and writes fill keys. So whoever changes it must be
+    /// An index reads all records of its map, refuses writes to them, and writes fill keys. So a caller that changes it must be
     /// allowed all that. A step of a build only does earlier what the index's definer has asked for.
     /// </summary>
     private static bool IsPermitted(IndexOperation change, Grants grants)

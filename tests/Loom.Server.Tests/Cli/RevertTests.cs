@@ -35,7 +35,8 @@ internal sealed class RevertTests : WithMaps
     {
         await PutAsync("a/~fill/00/plain", "");
         await Node.Store.PutAsync("a/users/r/ann", new Customer("Ann", "ann@x"));
-        (long unindexed, string[] before) = (Now, All());
+        long unindexed = Now;
+        string[] before = All();
         LoomMap<string, Customer> map = new(Node.Store, "a/users");
         await map.AddIndex("email", customer => customer.Email).RebuildAsync();
         Assert.That(All(), Has.Some.StartsWith("a/users/~fill/"));
