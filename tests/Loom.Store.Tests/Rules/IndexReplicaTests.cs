@@ -68,6 +68,36 @@ internal sealed class IndexReplicaTests
         Assert.That(compared, Is.GreaterThan(1000));
     }
 
+    /// <summary>One replica knows that the entry was born at revision 2. The other has only the version of revision 3.</summary>
+    [Test]
+    public void No_condition_depends_on_a_birth_that_is_compacted()
+    {
+        DirectoryInfo root = Directory.CreateTempSubdirectory("loom-entries-");
+        using (CheckpointDirectory steady = new(root.CreateSubdirectory("steady").FullName))
+        using (CheckpointDirectory other = new(root.CreateSubdirectory("other").FullName))
+        {
+            PutOperation put = RawIndexes.Tagged(Map.Record("1"u8), tags: 1);
+            foreach (Operation write in (Operation[])[IndexOperation.Define(Map, Definitions[0]), put, put])
+            {
+                _ = steady.Apply(CommandWriter.Encode(new TransactionCommand(new([], [write], []))));
+            }
+
+            steady.Compact(3);
+            using IStateInstallation snapshot = other.Collect(steady);
+            snapshot.Complete();
+            other.Switch(snapshot);
+
+            Compare isOlder = new(Map.Entries(Definitions[0].Id), CompareTarget.Mod, CompareOperator.Less, 3)
+            {
+                Source = RangeSource.Index,
+            };
+            byte[] command = CommandWriter.Encode(new TransactionCommand(new([isOlder], [put], [])));
+            Assert.That(Apply(other, command), Is.EqualTo(Apply(steady, command)));
+        }
+
+        root.Delete(recursive: true);
+    }
+
     private static (Outcome, UInt128, long) Apply(CheckpointDirectory replica, byte[] command)
     {
         ApplyResult result = replica.Apply(command);
