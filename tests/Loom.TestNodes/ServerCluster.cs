@@ -69,6 +69,11 @@ internal sealed class ServerCluster(InProcessCluster<TestServer> cluster) : IAsy
             await store.ApplyAsync(IndexOperation.Of(IndexAction.Drop, new(index.Key), StoredIndex.Read(index).Id));
         }
 
+        foreach (KeyValue shape in store.Range(StoredShape.Query(KeyRange.All)).KeyValues)
+        {
+            await store.TransactAsync(StoredShape.Replace(new(shape.Key), shape.Value, next: default));
+        }
+
         await Task.WhenAll(Voters.Select(voter => voter.Store.ReadBarrierAsync().AsTask()));
         Idle.Push(this);
     }

@@ -178,7 +178,7 @@ internal static class OperationReader
     private static RangeQuery ReadQuery(ref MessagePackReader reader)
     {
         Expect(ref reader, 11, "range");
-        int flags = ReadFlags(ref reader, 31);
+        int flags = ReadChoice(ref reader, 0, ((int)RangeSource.Shapes << 3) | 7, "flags");
         return new RangeQuery(ReadRange(ref reader))
         {
             KeysOnly = (flags & 1) != 0,
@@ -205,12 +205,7 @@ internal static class OperationReader
     private static IndexOperation ReadIndexOperation(ref MessagePackReader reader)
     {
         Expect(ref reader, 7, "index operation");
-        IndexAction action = (IndexAction)ReadChoice(
-            ref reader,
-            0,
-            (int)IndexAction.NoteVerified,
-            "action on an index"
-        );
+        IndexAction action = (IndexAction)ReadChoice(ref reader, 0, (int)IndexAction.SetShape, "action on an index");
         return new(action, Map: ReadBytes(ref reader), Index: ReadBytes(ref reader))
         {
             Text = ReadBytes(ref reader),

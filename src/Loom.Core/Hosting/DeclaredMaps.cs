@@ -4,23 +4,77 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>Runs an <see cref="IndexDeployment"/> for each map that a host has declared on one store. It never stops the host.</summary>
+/// <summary>
+/// Checks the classes of the maps that a host has declared on one store, and then runs an <see cref="IndexDeployment"/> for each.
+/// </summary>
+/// <remarks>
+/// A class that does not fit fails the host's start, so that a rolling deployment halts at its first server. But a host must also
+/// start without a quorum, which it may be needed for. So the start waits only briefly, and a later refusal stops the host.
+/// </remarks>
 internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> maps, Task opened, ILoggerFactory? logs)
     : BackgroundService
 {
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(2);
+
     private readonly ILogger? log = logs?.CreateLogger("Loom.Store.Indexes");
+    private bool isChecked;
+
+    public override async Task StartAsync(CancellationToken cancellationToken)
+    {
+        // Describing the classes takes no time from the wait for the cluster.
+        foreach (MapIndexes map in maps)
+        {
+            map.Shape.Prepare();
+        }
+
+        using CancellationTokenSource brief = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        brief.CancelAfter(MaxStartDelay);
+        try
+        {
+            await CheckShapesAsync(brief.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The check goes on in the background.
+        }
+
+        await base.StartAsync(cancellationToken).ConfigureAwait(false);
+    }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         try
         {
-            await opened.WaitAsync(stoppingToken).ConfigureAwait(false);
+            await CheckShapesAsync(stoppingToken).ConfigureAwait(false);
             await Task.WhenAll(maps.Select(map => new IndexDeployment(store, map, log).RunAsync(stoppingToken)))
                 .ConfigureAwait(false);
         }
         catch (Exception) when (stoppingToken.IsCancellationRequested)
         {
             // The host stops.
+        }
+    }
+
+    private async Task CheckShapesAsync(CancellationToken ct)
+    {
+        if (!isChecked)
+        {
+            await opened.WaitAsync(ct).ConfigureAwait(false);
+            await Task.WhenAll(maps.Select(map => CheckShapeAsync(map, ct))).ConfigureAwait(false);
+            isChecked = true;
+        }
+    }
+
+    private async Task CheckShapeAsync(MapIndexes map, CancellationToken ct)
+    {
+        try
+        {
+            await map.Shape.CheckStartAsync(store, ct).ConfigureAwait(false);
+        }
+        catch (Exception error)
+            when (error is ObjectDisposedException or LoomException { Code: not LoomErrorCode.ShapeMismatch })
+        {
+            // The store cannot be asked, as with a wrong password. The deployment logs that, and the map's first call checks.
         }
     }
 }

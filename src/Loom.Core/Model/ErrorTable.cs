@@ -310,6 +310,18 @@ internal static class ErrorTable
             "Import into a new cluster, from one source, before an application starts on it."
         ),
         new(
+            LoomErrorCode.ShapeMismatch,
+            "shape mismatch",
+            "The class of this process differs from the stored records of its map in a way that would change or lose data, as after the rename of a property.",
+            "Add the line that the message gives, or undo the change of the class."
+        ),
+        new(
+            LoomErrorCode.TooManyShapes,
+            "too many shapes",
+            "A store holds 8 MiB of shapes, which is about 15,000 maps. A shape outlives the records of its map.",
+            "Drop those of deleted maps with `loom map drop-shape`. In place of a map for each tenant, use one map whose key starts with the tenant, or set LoomMapOptions.ChecksShape to false."
+        ),
+        new(
             LoomErrorCode.EmptyBackup,
             "empty backup",
             "The backup holds no key, so a restore would give an empty store. Its cluster had lost its data, or had none.",

@@ -13,14 +13,14 @@ internal static class IndexChecks
     );
     private static readonly RequestError NoChange = new(
         LoomErrorCode.InvalidRequest,
-        "a change of indexes needs a transaction of its own, a map whose name has up to 1,024 bytes, and a definition of up to 64 KiB"
+        "a change of the catalog needs a transaction of its own, a map whose name has up to 1,024 bytes, and a definition of up to 64 KiB or a shape of up to 512 KiB"
     );
 
     public static RequestError? Check(RangeQuery query) =>
         query.Source == RangeSource.Keys
         || (
             query is { SortTarget: SortTarget.Key, IsFiltered: false, Range.IsSingle: false }
-            && (query.Source == RangeSource.Catalog || MapKeys.IndexOf(query.Range) is not null)
+            && (query.Source is RangeSource.Catalog or RangeSource.Shapes || MapKeys.IndexOf(query.Range) is not null)
         )
             ? null
             : NoRead;
@@ -33,7 +33,7 @@ internal static class IndexChecks
                     (CompareTarget.Count, CompareOperator.Equal)
                     or
                     (CompareTarget.Mod, CompareOperator.Less)
-            && compare.Source != RangeSource.Catalog
+            && compare.Source is RangeSource.Index or RangeSource.IndexAsIs
             && MapKeys.IndexOf(compare.Range) is not null
         )
             ? null
@@ -71,7 +71,7 @@ internal static class IndexChecks
         if (
             change.Action != first.Action
             || Math.Max(change.Map.Length, change.Index.Length) > MaxNameBytes
-            || change.Text.Length > MaxTextBytes
+            || change.Text.Length > (change.Action == IndexAction.SetShape ? StoredShape.MaxBytes : MaxTextBytes)
             || !MapKeys.IsName(change.Map)
         )
         {

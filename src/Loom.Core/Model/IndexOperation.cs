@@ -25,21 +25,24 @@ internal enum IndexAction : byte
 
     /// <summary>Sets <see cref="StoredIndex.VerifiedVersion"/>, and clears the problem.</summary>
     NoteVerified = 6,
+
+    /// <summary>Replaces the shape of the map, unless that has changed since the caller read it (<see cref="StoredShape"/>).</summary>
+    SetShape = 7,
 }
 
 /// <summary>
-/// Changes the store's catalog of indexes (rule X7). It travels in a transaction, so it can have conditions. That
+/// Changes the store's catalog of indexes and shapes (rules X7 and X8). It travels in a transaction, so it can have conditions. That
 /// transaction may hold only such operations, all with the same action.
 /// </summary>
 /// <param name="Action">What to do.</param>
 /// <param name="Map">The name of the map in UTF-8.</param>
-/// <param name="Index">The <see cref="IndexDefinition.Id"/> in UTF-8.</param>
+/// <param name="Index">The <see cref="IndexDefinition.Id"/> in UTF-8, or the hash of the shape to replace.</param>
 internal sealed record IndexOperation(IndexAction Action, ReadOnlyMemory<byte> Map, ReadOnlyMemory<byte> Index)
     : Operation
 {
     private const int MaxProblemChars = 1500;
 
-    /// <summary>The definition or the problem, in UTF-8.</summary>
+    /// <summary>The definition, the problem or the shape, in UTF-8.</summary>
     public ReadOnlyMemory<byte> Text { get; init; }
 
     /// <summary>The keys of the records that a step of a build indexes.</summary>

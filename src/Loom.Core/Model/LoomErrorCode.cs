@@ -253,6 +253,12 @@ public enum LoomErrorCode
     /// </summary>
     ImportRefused = 1100,
 
+    /// <summary>A class would misread or spoil the stored records of its map, as after the rename of a property.</summary>
+    ShapeMismatch = 1101,
+
+    /// <summary>The store has no room for the shape of another map.</summary>
+    TooManyShapes = 1102,
+
     /// <summary>A backup has failed its test, because it holds no key. It is not damaged.</summary>
     EmptyBackup = 1150,
 

@@ -16,6 +16,9 @@ internal enum RangeSource : byte
 
     /// <summary>The present indexes of the maps whose records lie in the range, each as a <see cref="StoredIndex"/>.</summary>
     Catalog = 3,
+
+    /// <summary>The present shapes of the maps whose records lie in the range (<see cref="StoredShape"/>).</summary>
+    Shapes = 4,
 }
 
 /// <summary>Relates a <see cref="RangeSource"/> to the keys of the store.</summary>

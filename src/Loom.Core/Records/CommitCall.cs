@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
+using Loom.Store.Shapes;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
@@ -201,6 +202,7 @@ internal sealed class CommitCall : IDisposable
         int losses = call.Losses;
         try
         {
+            await CheckShapesAsync(commit, transaction).ConfigureAwait(false);
             if (commit.Leases is { } leases)
             {
                 transaction = await leases
@@ -239,6 +241,23 @@ internal sealed class CommitCall : IDisposable
 
         return null;
     }
+
+    /// <summary>Checks the classes of the maps that a commit writes. Only a put adds its class to the map's shape (rule X8).</summary>
+    private async ValueTask CheckShapesAsync(Commit commit, Transaction transaction)
+    {
+        foreach (MapIndexes map in commit.Maps)
+        {
+            if (!map.Shape.Allows(Store, ShapeUse.Write))
+            {
+                await CheckShapeAsync(map, transaction).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private Task CheckShapeAsync(MapIndexes map, Transaction transaction) =>
+        transaction.Puts().Exists(put => map.Keys.Records.Contains(put.Key.Span))
+            ? map.Shape.CheckWriteAsync(Store, call.Loop.PauseBeforeRegrant, call.Token)
+            : map.Shape.CheckReadAsync(Store, hasRecord: false, call.Token);
 
     /// <summary>
     /// Handles a commit that another writer has made fail. It throws if the transaction has used up its timeout and its

@@ -44,7 +44,8 @@ internal readonly record struct CommitLoop(
     public bool IsFresh { get; init; }
 
     /// <summary>
-    /// Decides whether to retry a failed grant of the lease for a time to live: it returns the pause before the retry,
+    /// Decides whether to retry a failed grant of the lease for a time to live, or a failed write of a map's shape.
+    /// It returns the pause before the retry,
     /// or null to give up. Set it with a <see cref="Send"/> that retries too, as a job's does. By default such an error
     /// ends the call.
     /// </summary>

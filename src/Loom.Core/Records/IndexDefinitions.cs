@@ -45,6 +45,8 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
             return stored;
         }
 
+        // A class that is refused must leave no index behind, which might refuse the writes of the right one.
+        await map.Shape.CheckReadAsync(store, hasRecord: false, ct).ConfigureAwait(false);
         Compare[] conditions = map.IsDeclared ? [] : [new(Keys.Records, CompareTarget.Count, CompareOperator.Equal)];
         await ChangeAsync(conditions, missing, ct).ConfigureAwait(false);
         return await ReadAsync(ct).ConfigureAwait(false);

@@ -20,6 +20,15 @@ internal sealed class IndexLayout(
     /// <inheritdoc cref="IndexDefinition.Id"/>
     public string Id { get; } = definition.Id;
 
+    /// <summary>
+    /// Whether a writer must evaluate the index on each record. That is so if the application's code takes part, if a list makes
+    /// the values large, or if the store would accept a record that then stops all queries.
+    /// </summary>
+    public bool NeedsWriterCheck { get; } =
+        checks.Count > 0
+        || definition.Selector.Each is not null
+        || definition.Selector.Parts.Append(definition.Selector.Where).Any(MayBeUnknown);
+
     /// <summary>Computes a record's values in this index from its id and its JSON (<see cref="SelectorRun"/>).</summary>
     public IndexValues Evaluate(string id, JsonElement json)
     {
@@ -39,4 +48,7 @@ internal sealed class IndexLayout(
 
     /// <summary>Finds this index among those that the store has.</summary>
     public StoredIndex? In(StoredIndex[] stored) => Array.Find(stored, one => one.Id == Id);
+
+    private static bool MayBeUnknown(IndexTerm? term) =>
+        term is not null && (term.Kind == TermKind.RequiredMember || term.Operands.Any(MayBeUnknown));
 }

@@ -30,7 +30,7 @@ internal static class JsonDefaults
         };
 
     /// <summary>
-    /// Returns an application's options, extended so that they too store objects by their fields. Options with a
+    /// Returns an application's options, added to Loom's defaults. Options with a
     /// context or with another resolver stay as they are, so that they act the same in a native program.
     /// </summary>
     public static JsonSerializerOptions Extend(JsonSerializerOptions options)
@@ -38,16 +38,29 @@ internal static class JsonDefaults
         options.MakeReadOnly(populateMissingResolver: true);
         return options.TypeInfoResolver?.GetType() != typeof(DefaultJsonTypeInfoResolver)
             ? options
-            : Extended.GetValue(options, static own =>
-                new(own)
-                {
-                    IncludeFields = true,
-                    TypeInfoResolver = new StateResolver(
-                        ((DefaultJsonTypeInfoResolver)own.TypeInfoResolver!).Modifiers
-                    ),
-                }
-            );
+            : Extended.GetValue(options, AddToDefaults);
     }
+
+    /// <summary>Returns Loom's defaults with all that an application has set. Its converters come first, and so win.</summary>
+    private static JsonSerializerOptions AddToDefaults(JsonSerializerOptions own) =>
+        new(own)
+        {
+            Encoder = own.Encoder ?? Options.Encoder,
+            IncludeFields = true,
+            RespectRequiredConstructorParameters = true,
+            PropertyNamingPolicy = HasWebDefaults(own) ? null : own.PropertyNamingPolicy,
+            Converters = { new EnumNames() },
+            TypeInfoResolver = new StateResolver(((DefaultJsonTypeInfoResolver)own.TypeInfoResolver!).Modifiers),
+        };
+
+    /// <summary>
+    /// Returns whether options have the three settings of <see cref="JsonSerializerDefaults.Web"/>. Applications share those with
+    /// their HTTP endpoints, and their camel case would hide each member from a service without them.
+    /// </summary>
+    private static bool HasWebDefaults(JsonSerializerOptions options) =>
+        options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase
+        && options.PropertyNameCaseInsensitive
+        && options.NumberHandling.HasFlag(JsonNumberHandling.AllowReadingFromString);
 
     /// <summary>
     /// Writes enums by name, and reads both names and numbers. An enum that names its own converter keeps it.

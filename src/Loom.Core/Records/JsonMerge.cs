@@ -12,9 +12,9 @@ namespace Loom.Store.Records;
 /// <remarks>
 /// Each unknown member must go back into the object that it came from. An object is matched by its property name or its
 /// dictionary key. An element of a list has neither, so it is matched by its known members. If a match is not certain,
-/// the update fails.
+/// the update drops the members that are declared as removed, and fails if it is still not certain.
 /// </remarks>
-internal sealed class JsonMerge(JsonDocumentOptions parsing)
+internal sealed class JsonMerge(JsonDocumentOptions parsing, bool keepsRemoved)
 {
     private readonly List<Change> changes = [];
 
@@ -33,7 +33,7 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
             CommentHandling = JsonCommentHandling.Skip,
         };
         using JsonDocument? old = TryParse(stored, parsing);
-        if (old is null || type.FirstUnknown(old.RootElement) is not { } unknown)
+        if (old is null || type.FirstUnknown(old.RootElement, countsRemoved: true) is null)
         {
             return next;
         }
@@ -41,15 +41,31 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         // Each write numbers the references anew, so one inside an unknown member would lead to another object.
         if (options.ReferenceHandler is not null && options.ReferenceHandler != ReferenceHandler.IgnoreCycles)
         {
-            throw TypedErrors.CannotKeep(key, unknown, "JSON with a ReferenceHandler");
+            return type.FirstUnknown(old.RootElement) is { } unknown
+                ? throw TypedErrors.CannotKeep(key, unknown, "JSON with a ReferenceHandler")
+                : next;
         }
 
-        JsonNode merged = JsonNode.Parse(next, null, parsing)!;
-        JsonMerge merge = new(parsing);
-        merge.Visit(type, old.RootElement, merged);
-        return merge.FindUncertain() is { } change
+        (JsonNode merged, Change? uncertain) = new JsonMerge(parsing, keepsRemoved: true).Run(
+            type,
+            old.RootElement,
+            next
+        );
+        if (uncertain is not null)
+        {
+            (merged, uncertain) = new JsonMerge(parsing, keepsRemoved: false).Run(type, old.RootElement, next);
+        }
+
+        return uncertain is { } change
             ? throw TypedErrors.Unmatched(key, change.Unknown!, change.Type)
             : Encoding.UTF8.GetBytes(merged.ToJsonString(options));
+    }
+
+    private (JsonNode Merged, Change? Uncertain) Run(KnownMembers type, JsonElement stored, byte[] next)
+    {
+        JsonNode merged = JsonNode.Parse(next, null, parsing)!;
+        Visit(type, stored, merged);
+        return (merged, FindUncertain());
     }
 
     /// <summary>
@@ -156,6 +172,11 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
             {
                 added.Remove(known.Name);
                 Visit(known.Inner, member.Value, next[known.Name]);
+                continue;
+            }
+
+            if (!keepsRemoved && type.HasRemoved(member.Name))
+            {
                 continue;
             }
 

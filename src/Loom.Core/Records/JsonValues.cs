@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Shapes;
 using Loom.Store.Values;
 
 namespace Loom.Store.Records;
@@ -7,7 +8,7 @@ namespace Loom.Store.Records;
 /// <summary>
 /// The serializer for JSON. It refuses a value that would not come back, and keeps unknown members in an update.
 /// </summary>
-internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsItself
+internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsItself, IHasShape
 {
     private readonly JsonTypeInfo<T> type;
 
@@ -26,6 +27,8 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
     /// <summary>The serializer's description of the JSON: which members it has, and under which names.</summary>
     public JsonTypeInfo Contract => type;
+
+    public ValueShape Shape => JsonShapes.Of(type);
 
     public byte[] Serialize(T value) =>
         value is null ? JsonSerializer.SerializeToUtf8Bytes(value, type) : Format.WriteTested(value);

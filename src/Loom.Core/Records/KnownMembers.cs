@@ -22,6 +22,8 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
     private readonly bool takesAll =
         type.Kind == JsonTypeInfoKind.Object && type.Properties.Any(member => member.IsExtensionData);
 
+    private readonly string[] removed = LoomRemovedAttribute.NamesOf(type.Type);
+
     public JsonTypeInfo Type => type;
 
     /// <summary>The name of the type discriminator, or null if the type has no derived types.</summary>
@@ -120,15 +122,20 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
         return takesAll ? new Member(name, null) : null;
     }
 
+    /// <summary>Returns whether the type declares that it no longer needs a stored member.</summary>
+    public bool HasRemoved(string name) => removed.Contains(name);
+
     /// <summary>
     /// Returns the name of a member that the type skips, at any depth, or null if it reads the whole value.
     /// </summary>
-    public string? FirstUnknown(JsonElement stored)
+    /// <param name="stored">The stored value.</param>
+    /// <param name="countsRemoved">Whether to return a member that is declared as removed too.</param>
+    public string? FirstUnknown(JsonElement stored, bool countsRemoved = false)
     {
         if (stored.ValueKind != JsonValueKind.Object)
         {
             return stored.ValueKind == JsonValueKind.Array && Element is { } element
-                ? stored.EnumerateArray().Select(element.FirstUnknown).FirstOrDefault(name => name is not null)
+                ? element.FirstUnknownInList(stored, countsRemoved)
                 : null;
         }
 
@@ -137,8 +144,10 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
         foreach (JsonProperty member in stored.EnumerateObject())
         {
             Member? known = reader.Find(member, place++);
-            string? unknown = known is null ? member.Name : known.Value.Inner?.FirstUnknown(member.Value);
-            if (unknown is not null)
+            string? unknown = known is null
+                ? member.Name
+                : known.Value.Inner?.FirstUnknown(member.Value, countsRemoved);
+            if (unknown is not null && (countsRemoved || known is not null || !reader.HasRemoved(unknown)))
             {
                 return unknown;
             }
@@ -154,6 +163,9 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
     /// </summary>
     private Member? Find(JsonProperty stored, int place) =>
         place < InOrder.Length && stored.NameEquals(InOrder[place].Name) ? InOrder[place].Member : Find(stored.Name);
+
+    private string? FirstUnknownInList(JsonElement list, bool countsRemoved) =>
+        list.EnumerateArray().Select(one => FirstUnknown(one, countsRemoved)).FirstOrDefault(name => name is not null);
 
     private KnownMembers? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
 

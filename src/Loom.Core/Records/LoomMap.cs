@@ -11,7 +11,8 @@ namespace Loom;
 /// </summary>
 /// <remarks>
 /// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each changes the record
-/// and its index entries in one revision. Every process must give a map the same serializer. A write fails with
+/// and its index entries in one revision. Each call fails with ShapeMismatch if the classes of this process do not
+/// fit the stored records, as after the rename of a property. A write fails with
 /// OutdatedMap if a stored index cannot read the value. So does a read or write of a record of a higher
 /// version.
 /// </remarks>
@@ -87,7 +88,9 @@ public partial class LoomMap<
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        return Source.Reader.GetValueNow(Layout.KeyOf(id)) is { } pair ? Layout.ReadValue(id, pair) : default;
+        KeyValue? pair = Source.Reader.GetValueNow(Layout.KeyOf(id));
+        Layout.Shape.CheckRead(Store, pair is not null);
+        return pair is null ? default : Layout.ReadValue(id, pair);
     }
 
     /// <summary>Reads a value with its revision from the replica in this process. The value may be stale.</summary>
@@ -96,7 +99,9 @@ public partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        return RecordOf(key, id, Source.Reader.GetNow(Layout.KeyOf(id)));
+        KeyValue? pair = Source.Reader.GetNow(Layout.KeyOf(id));
+        Layout.Shape.CheckRead(Store, pair is not null);
+        return RecordOf(key, id, pair);
     }
 
     /// <summary>
@@ -110,8 +115,14 @@ public partial class LoomMap<
     /// <summary>
     /// Returns whether the map has a record with this key. The read is linearizable, and fetches no value.
     /// </summary>
-    public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default) =>
-        PlainRecords.ExistsAsync(Store, Layout.KeyOf(Layout.IdOf(key)), cancellationToken);
+    public async ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default)
+    {
+        bool exists = await PlainRecords
+            .ExistsAsync(Store, Layout.KeyOf(Layout.IdOf(key)), cancellationToken)
+            .ConfigureAwait(false);
+        await Layout.Shape.CheckReadAsync(Store, exists, cancellationToken).ConfigureAwait(false);
+        return exists;
+    }
 
     /// <summary>Reads a value with its revision, which can serve as an ETag. The read is linearizable.</summary>
     /// <returns>The record, or null if the map has no such key.</returns>
@@ -122,13 +133,11 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        return RecordOf(
-            key,
-            id,
-            await Source
-                .Reader.GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
-                .ConfigureAwait(false)
-        );
+        KeyValue? pair = await Source
+            .Reader.GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
+            .ConfigureAwait(false);
+        await Layout.Shape.CheckReadAsync(Store, pair is not null, cancellationToken).ConfigureAwait(false);
+        return RecordOf(key, id, pair);
     }
 
     /// <summary>Reads a value, as fresh as <paramref name="consistency"/> asks.</summary>
@@ -144,6 +153,7 @@ public partial class LoomMap<
         KeyValue? pair = await Source
             .Reader.GetValueAsync(Layout.KeyOf(id), consistency, cancellationToken)
             .ConfigureAwait(false);
+        await Layout.Shape.CheckReadAsync(Store, pair is not null, cancellationToken).ConfigureAwait(false);
         return pair is null ? default : Layout.ReadValue(id, pair);
     }
 
@@ -178,6 +188,9 @@ public partial class LoomMap<
             });
             RangeResult[] read = await reader
                 .RangesAsync(queries, consistency, cancellationToken)
+                .ConfigureAwait(false);
+            await Layout
+                .Shape.CheckReadAsync(Store, Array.Exists(read, one => one.KeyValues.Count > 0), cancellationToken)
                 .ConfigureAwait(false);
             if (at.Number == 0)
             {
@@ -217,7 +230,10 @@ public partial class LoomMap<
         new TypedWatch<TKey, TValue>(
             pair => Layout.ReadKey(Layout.IdOf(pair)),
             pair => Layout.ReadValue(Layout.IdOf(pair), pair)
-        ).Open(Store, KeyText.Prefix(Layout.RecordPrefix), from, cancellationToken);
+        )
+        {
+            Shape = Layout.Shape,
+        }.Open(Store, KeyText.Prefix(Layout.RecordPrefix), from, cancellationToken);
 
     private static MapLayout<TKey, TValue> Describe(
         string name,

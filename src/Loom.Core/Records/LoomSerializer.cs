@@ -2,6 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Records;
+using Loom.Store.Shapes;
+using Loom.Store.Values;
 
 namespace Loom;
 
@@ -28,8 +30,8 @@ public static class LoomSerializer
 
     /// <summary>
     /// Returns a System.Text.Json serializer with your options, such as converters and a naming policy. They become
-    /// read-only. Unless they have a context or a resolver of your own, objects are stored by their fields, as by
-    /// <see cref="Json{T}()"/>.
+    /// read-only. Unless they have a context or a resolver of your own, they add to the defaults of
+    /// <see cref="Json{T}()"/>, and the camel case of <c>JsonSerializerDefaults.Web</c> does not count.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>(JsonSerializerOptions options)
@@ -49,7 +51,7 @@ public static class LoomSerializer
     public static ILoomSerializer<T> Json<T>(JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return new JsonValues<T>(type);
+        return new JsonValues<T>(ContextState.Of(type));
     }
 
     /// <summary>
@@ -58,5 +60,5 @@ public static class LoomSerializer
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> MessagePack<T>() =>
-        new MessagePackValues<T>(MessagePackFormats.Options, MessagePackFormats.Strict);
+        new MessagePackValues<T>(MessagePackFormats.Options, MessagePackFormats.Strict, MessagePackShapes.Of);
 }

@@ -47,9 +47,9 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
-        return await Reader.GetValueAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
-            ? map.Layout.ReadValue(id, pair)
-            : default;
+        KeyValue? pair = await Reader.GetValueAsync(map.Layout.KeyOf(id)).ConfigureAwait(false);
+        await map.Layout.Shape.CheckReadAsync(Reads.Store, pair is not null).ConfigureAwait(false);
+        return pair is not null ? map.Layout.ReadValue(id, pair) : default;
     }
 
     /// <summary>Reads a typed value with its revision, for example to compare that with an ETag.</summary>
@@ -71,9 +71,9 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
-        return await GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
-            ? new(key, map.Layout.ReadValue(id, pair), pair.ModRevision)
-            : null;
+        KeyValue? pair = await GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false);
+        await map.Layout.Shape.CheckReadAsync(Reads.Store, pair is not null).ConfigureAwait(false);
+        return pair is not null ? new(key, map.Layout.ReadValue(id, pair), pair.ModRevision) : null;
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Shapes;
 
 namespace Loom.Store.Records;
 
@@ -26,6 +27,9 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     public string Name => name;
 
     public MapKeys Keys { get; } = new(name);
+
+    /// <summary>The check that the classes of the map object fit the stored records.</summary>
+    public required ShapeGuard Shape { get; init; }
 
     public TimeSpan Timeout => timeout;
 

@@ -9,6 +9,9 @@ namespace Loom.Store.Records;
 // The indexed values of records. They always come from the stored JSON, and never from the application's objects.
 internal sealed partial class MapLayout<TKey, TValue>
 {
+    /// <summary>The size up to which a record stays below <see cref="IndexValues.MaxBytes"/> even if 16 indexes hold all of it.</summary>
+    private const int SmallRecordBytes = 2048;
+
     /// <summary>Translates the lambdas of an index (<see cref="SelectorTranslator.Translate"/>), and adds it to the map.</summary>
     /// <exception cref="NotSupportedException">Its values cannot be computed from the stored records.</exception>
     public IndexLayout AddIndex(
@@ -55,11 +58,13 @@ internal sealed partial class MapLayout<TKey, TValue>
     }
 
     /// <summary>Returns the values in each index of a record that this process has just serialized.</summary>
-    /// <remarks>The store computes them again, but only this process can compare them with its own code.</remarks>
+    /// <remarks>The store computes them again, but only this process can compare them with its own code. Where there is
+    /// nothing to compare, the result is empty.</remarks>
     private IndexValues[] IndexedValuesOf(string id, byte[] bytes)
     {
         IReadOnlyList<IndexLayout> indexes = Indexes.All;
-        if (indexes.Count == 0)
+        bool isLeftToStore = format.Older is null && id.Length + bytes.Length <= SmallRecordBytes;
+        if (indexes.Count == 0 || (isLeftToStore && !indexes.Any(static index => index.NeedsWriterCheck)))
         {
             return [];
         }

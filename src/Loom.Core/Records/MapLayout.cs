@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Shapes;
 
 namespace Loom.Store.Records;
 
@@ -9,7 +10,7 @@ namespace Loom.Store.Records;
 /// <para>A record is one key of the store, <c>NAME/r/ID</c>. Its <em>id</em> is the map's key as text
 /// (<see cref="KeyFormat"/>), and its value is what the serializer has written, with a version if the map has one
 /// (<see cref="RecordFormat{TValue}"/>).</para>
-/// <para>A write has two steps. <see cref="Prepare"/> serializes the value and runs the selectors, once and at the
+/// <para>A write has two steps. <see cref="Prepare"/> serializes the value and checks its indexed values, once and at the
 /// call. <see cref="WriteOf"/> builds the operation from that, when the old record is known if it is needed. No write
 /// replaces a record whose version is higher than that of the map.</para>
 /// </remarks>
@@ -44,7 +45,10 @@ internal sealed partial class MapLayout<TKey, TValue>
         Name = name;
         Keys = keys;
         RecordPrefix = name + "/r/";
-        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!);
+        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!)
+        {
+            Shape = new(name, DescribeClasses, options.ChecksShape),
+        };
         VersionKey = Indexes.Keys.Version;
         recordPrefixBytes = Indexes.Keys.Record([]);
         format = new(serializer);
@@ -58,6 +62,8 @@ internal sealed partial class MapLayout<TKey, TValue>
     public KeyFormat Keys { get; }
 
     public MapIndexes Indexes { get; }
+
+    public ShapeGuard Shape => Indexes.Shape;
 
     /// <summary>
     /// A marker key that exists once a record of the map may have a version above 1. From then on, each write must read
@@ -86,6 +92,7 @@ internal sealed partial class MapLayout<TKey, TValue>
 
             format = format with { Version = version, Upgrade = upgrade };
             Indexes.Version = version;
+            Shape.Reset();
         }
     }
 
@@ -100,12 +107,21 @@ internal sealed partial class MapLayout<TKey, TValue>
                 );
             }
 
-            format = format with { Older = new(version, value => serializer.Write(downgrade(value)), serializer.Keep) };
+            format = format with
+            {
+                Older = new(
+                    version,
+                    value => serializer.Write(downgrade(value)),
+                    serializer.Keep,
+                    serializer as IHasShape
+                ),
+            };
+            Shape.Reset();
         }
     }
 
     /// <summary>
-    /// Serializes a value and runs the selectors on it. That is all that a write needs, so the caller may change the
+    /// Serializes a value and checks its indexed values. That is all that a write needs, so the caller may change the
     /// object afterwards.
     /// </summary>
     public NewRecord Prepare(string id, TValue value, long basis = 0)
@@ -172,4 +188,13 @@ internal sealed partial class MapLayout<TKey, TValue>
     }
 
     public TValue ReadValue(string id, KeyValue record) => format.Read(new(RecordPrefix, id), record.Value);
+
+    private MapClasses DescribeClasses() =>
+        new(
+            typeof(TKey),
+            Version,
+            (format.Serializer as IHasShape)?.Shape,
+            format.Older?.Version,
+            format.Older?.Class?.Shape
+        );
 }

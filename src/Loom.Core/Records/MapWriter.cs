@@ -1,3 +1,4 @@
+using Loom.Store.Shapes;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;
@@ -87,6 +88,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     public async Task<bool> DeleteAsync(string id, CancellationToken ct)
     {
         writer.ThrowIfInTransaction();
+        await map.Shape.CheckReadAsync(writer.Store, hasRecord: false, ct).ConfigureAwait(false);
         if (IsBlind)
         {
             Transaction delete = new(
@@ -122,6 +124,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     private async Task<Revision> PutAsync(string id, NewRecord next, LeaseId lease, CancellationToken ct)
     {
+        if (!map.Shape.Allows(writer.Store, ShapeUse.Write))
+        {
+            await map.Shape.CheckWriteAsync(writer.Store, pauseAfter: null, ct).ConfigureAwait(false);
+        }
+
         if (IsBlind)
         {
             Transaction put = new([Missing(map.VersionKey)], [map.WriteOf(id, next, lease)], []);

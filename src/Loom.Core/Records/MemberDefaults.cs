@@ -110,18 +110,21 @@ internal static class MemberDefaults
             _ => JsonSerializer.SerializeToElement(value, held),
         };
 
-    /// <summary>Deserializes an object that has only its required members, each with null or zero.</summary>
-    private static object ReadSmallest(JsonTypeInfo owner)
+    /// <summary>Deserializes an object that has only its required members.</summary>
+    private static object ReadSmallest(JsonTypeInfo owner) =>
+        ReadSample(owner, owner.Properties.Where(one => one.IsRequired));
+
+    /// <summary>Deserializes an object that has only these members, each with an empty value.</summary>
+    public static object ReadSample(JsonTypeInfo owner, IEnumerable<JsonPropertyInfo> members)
     {
         using MemoryStream json = new();
         using (Utf8JsonWriter writer = new(json))
         {
             writer.WriteStartObject();
-            foreach (JsonPropertyInfo required in owner.Properties.Where(one => one.IsRequired))
+            foreach (JsonPropertyInfo member in members)
             {
-                writer.WritePropertyName(required.Name);
-                object? empty = required.PropertyType == typeof(string) ? "" : ZeroOf(required.PropertyType);
-                JsonSerializer.Serialize(writer, empty, owner.Options.GetTypeInfo(required.PropertyType));
+                writer.WritePropertyName(member.Name);
+                WriteEmpty(writer, SelectorPaths.ContractOf(member));
             }
 
             writer.WriteEndObject();
@@ -135,6 +138,18 @@ internal static class MemberDefaults
         {
             Values.ReadMembers.Clear();
             throw;
+        }
+    }
+
+    private static void WriteEmpty(Utf8JsonWriter writer, JsonTypeInfo held)
+    {
+        if (held.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
+        {
+            writer.WriteRawValue(held.Kind == JsonTypeInfoKind.Enumerable ? "[]" : "{}");
+        }
+        else
+        {
+            JsonSerializer.Serialize(writer, held.Type == typeof(string) ? "" : ZeroOf(held.Type), held);
         }
     }
 

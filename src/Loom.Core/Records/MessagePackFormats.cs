@@ -25,6 +25,32 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
     public IMessagePackFormatter<T>? GetFormatter<T>() => Known<T>.Formatter ??= Make<T>();
 
+    /// <summary>Returns the public properties and fields of a type, which MessagePack writes unless they are ignored.</summary>
+    public static MemberInfo[] MembersOf(Type type) =>
+        [.. type.GetProperties().Where(IsGetter), .. type.GetFields().Where(one => !one.IsStatic)];
+
+    private static bool IsGetter(PropertyInfo property) =>
+        property.GetMethod is { IsPublic: true, IsStatic: false } && property.GetIndexParameters().Length == 0;
+
+    public static bool IsIgnored(MemberInfo member) =>
+        member.IsDefined(typeof(IgnoreMemberAttribute)) || member.IsDefined(typeof(IgnoreDataMemberAttribute));
+
+    /// <summary>Returns the name or the number under which a member is stored.</summary>
+    public static object KeyOf(MemberInfo member)
+    {
+        if (member.GetCustomAttribute<KeyAttribute>() is { } key)
+        {
+            return key.StringKey ?? (object)key.IntKey!;
+        }
+
+        if (member.GetCustomAttribute<DataMemberAttribute>() is not { } data)
+        {
+            return member.Name;
+        }
+
+        return data.Order >= 0 ? (object)data.Order : data.Name ?? member.Name;
+    }
+
     // Any client of the cluster may have written the bytes.
     private static MessagePackSerializerOptions NewOptions() =>
         MessagePackSerializerOptions
@@ -109,11 +135,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
         public Members(IMessagePackFormatter<T> standard)
         {
             this.standard = standard;
-            members =
-            [
-                .. typeof(T).GetProperties().Where(IsGetter),
-                .. typeof(T).GetFields().Where(one => !one.IsStatic),
-            ];
+            members = MembersOf(typeof(T));
             keys = [.. members.Where(member => !IsIgnored(member)).Select(KeyOf)];
             ParameterInfo[] parameters = ChooseConstructor()?.GetParameters() ?? [];
             defaults =
@@ -146,27 +168,6 @@ internal sealed class MessagePackFormats : IFormatterResolver
             reader.Skip();
             MessagePackReader completed = new(whole.WrittenMemory) { Depth = reader.Depth };
             return standard.Deserialize(ref completed, options);
-        }
-
-        private static bool IsGetter(PropertyInfo property) =>
-            property.GetMethod is { IsPublic: true, IsStatic: false } && property.GetIndexParameters().Length == 0;
-
-        private static bool IsIgnored(MemberInfo member) =>
-            member.IsDefined(typeof(IgnoreMemberAttribute)) || member.IsDefined(typeof(IgnoreDataMemberAttribute));
-
-        private static object KeyOf(MemberInfo member)
-        {
-            if (member.GetCustomAttribute<KeyAttribute>() is { } key)
-            {
-                return key.StringKey ?? (object)key.IntKey!;
-            }
-
-            if (member.GetCustomAttribute<DataMemberAttribute>() is not { } data)
-            {
-                return member.Name;
-            }
-
-            return data.Order >= 0 ? (object)data.Order : data.Name ?? member.Name;
         }
 
         private MemberInfo? MemberOf(ParameterInfo parameter) =>

@@ -1,16 +1,21 @@
 using System.Runtime.Serialization;
+using Loom.Store.Shapes;
 using Loom.Store.Values;
 using MessagePack;
 
 namespace Loom.Store.Records;
 
 /// <summary>The serializer for MessagePack. It reads each value back, and refuses one that differs.</summary>
-internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options, MessagePackSerializerOptions strict)
-    : ValueFormat(typeof(T)),
-        ILoomSerializer<T>,
-        IKeepsUnknown,
-        ITestsItself
+internal sealed class MessagePackValues<T>(
+    MessagePackSerializerOptions options,
+    MessagePackSerializerOptions strict,
+    Func<Type, ValueShape> describe
+) : ValueFormat(typeof(T)), ILoomSerializer<T>, IKeepsUnknown, ITestsItself, IHasShape
 {
+    private static ValueShape? shape;
+
+    public ValueShape Shape => shape ??= describe(typeof(T));
+
     public override string IgnoreAttribute => "[IgnoreDataMember]";
 
     public override string FixOfMember =>

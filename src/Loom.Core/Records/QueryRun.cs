@@ -193,6 +193,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
             view = await IndexView
                 .OpenAsync(reader, Map.Indexes, selection.Index, first, selection.FirstStepConsistency, ct)
                 .ConfigureAwait(false);
+            await Map.Shape.CheckReadAsync(reader.Store, view.First.KeyValues.Count > 0, ct).ConfigureAwait(false);
             if (!first.CountOnly)
             {
                 Enter(first with { Revision = Revision }, view.First);

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Shapes;
 using Loom.Store.Values;
 
 namespace Loom.Store.Records;
@@ -79,6 +80,7 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
     internal sealed record OlderVersion(
         int Version,
         Func<TValue, byte[]> Write,
-        Func<string, ReadOnlyMemory<byte>, byte[], byte[]> Keep
+        Func<string, ReadOnlyMemory<byte>, byte[], byte[]> Keep,
+        IHasShape? Class
     );
 }

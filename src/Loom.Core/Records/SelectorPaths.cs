@@ -108,7 +108,7 @@ internal sealed class SelectorPaths
         );
 
     /// <summary>Returns how a member's value is serialized, which its own <c>[JsonConverter]</c> may decide.</summary>
-    private static JsonTypeInfo ContractOf(JsonPropertyInfo member)
+    public static JsonTypeInfo ContractOf(JsonPropertyInfo member)
     {
         JsonSerializerOptions options = member.Options;
         if (member.CustomConverter is { } converter)

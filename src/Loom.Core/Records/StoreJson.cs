@@ -46,7 +46,7 @@ internal static class StoreJson
 
         if (options?.TypeInfoResolver is not null && Find<T>(options) is { } type)
         {
-            return new JsonValues<T>(type);
+            return new JsonValues<T>(ContextState.Of(type));
         }
 
         throw new NotSupportedException(

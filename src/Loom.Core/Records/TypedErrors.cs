@@ -29,7 +29,7 @@ internal static class TypedErrors
     public static LoomException Unmatched(string key, string member, Type type) =>
         new(
             LoomErrorCode.OutdatedMap,
-            $"The record {KeyText.Show(key)} has the member '{member}', which {type.Name} of this process lacks. This write moves or replaces that object, or changes it in a list, so the member's place is not certain. Nothing was applied. Make this change in a process that knows the member (docs/embed/changing-types.md)."
+            $"The record {KeyText.Show(key)} has the member '{member}', which {type.Name} of this process lacks. This write moves or replaces that object, or changes it in a list, so the member's place is not certain. Nothing was applied. Make this change in a process that knows the member. If you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name} (docs/embed/changing-types.md)."
         );
 
     public static LoomException CannotKeep(string key, string member, string format) =>

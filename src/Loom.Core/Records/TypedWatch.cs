@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Loom.Store.Shapes;
 
 namespace Loom.Store.Records;
 
@@ -11,6 +12,9 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
     /// A callback for each event that is left out because it cannot be read. It gets the record and the error.
     /// </summary>
     public Action<KeyValue, LoomException>? Skipped { get; init; }
+
+    /// <summary>The check of a map's classes. Plain keys have none.</summary>
+    public ShapeGuard? Shape { get; init; }
 
     /// <summary>
     /// Starts a watch, and returns its typed changes. This is not an iterator itself, so that the watch starts at the
@@ -35,6 +39,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         CancellationToken ct
     )
     {
+        await (Shape?.CheckEventAsync(store, ct) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
             TKey key = readKey(change.KeyValue);

@@ -90,6 +90,7 @@ internal static class Updates
     )
     {
         KeyValue? old = await reader.GetValueAsync(map.KeyOf(id)).ConfigureAwait(false);
+        await map.Shape.CheckReadAsync(reader.Store, old is not null).ConfigureAwait(false);
         TValue? value = old is null ? default : map.ReadValue(id, old);
         value = update(value);
         NewRecord? next = value is null ? null : map.Prepare(id, value, AnyRevision);

@@ -39,6 +39,9 @@ internal static class Collections
     /// <summary>Whether a collection is a set or a dictionary.</summary>
     public static bool IsUnordered(object collection) => FactsOf(collection.GetType()).IsUnordered;
 
+    /// <summary>Whether a declared type is a set or a dictionary.</summary>
+    public static bool IsUnorderedType(Type type) => FactsOf(type).IsUnordered;
+
     /// <summary>The comparer of a set or a dictionary, or null if it has none or acts like the default one.</summary>
     public static object? ComparerOf(object collection)
     {

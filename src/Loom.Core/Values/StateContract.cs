@@ -141,6 +141,7 @@ internal sealed class StateContract
             && !StateField.IsMarkedIgnored((MemberInfo)found.AttributeProvider!)
                 ? found
                 : Replace(found, field);
+        member.Name = state.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? member.Name;
 
         // The serializer's own accessors are faster, and right wherever the compiler has written the property.
         PropertyInfo? automatic =
@@ -222,9 +223,8 @@ internal sealed class StateContract
     }
 
     /// <summary>
-    /// Decides whether a property that stores no field is written. A computed scalar is written, for people who read
-    /// the JSON. Other computed values are not, because they repeat the state, and may never end, as in <c>Money
-    /// Negated</c>.
+    /// Decides whether a property that stores no field is written. One with a setter is, so that an index can read it. A computed
+    /// one is not, unless an attribute asks for it: it would be wrong as soon as another version updates the record.
     /// </summary>
     private void KeepOrDrop(JsonPropertyInfo member)
     {
@@ -238,9 +238,10 @@ internal sealed class StateContract
         else if (member.Set is not null || isArgument)
         {
             member.IsRequired = member.IsRequired && (isArgument || IsMarkedRequired(member));
+            StateMembers.Exclude(member);
             members.Add(member, new(name, null, member.Set) { IsRequired = member.IsRequired });
         }
-        else if (TypeFacts.IsScalar(member.PropertyType) || HasJsonAttribute(member))
+        else if (HasJsonAttribute(member))
         {
             member.IsRequired = false;
         }

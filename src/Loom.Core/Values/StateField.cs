@@ -28,7 +28,10 @@ internal sealed class StateField
     {
         Field = field;
         BareName = BareNameOf(field);
-        Property = field.IsPublic ? null : FindProperty(owner);
+        Property = field.IsPublic
+            ? null
+            : FindProperty(owner, BareName)
+                ?? FindProperty(owner, field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name);
         IsEvent = Array.Exists(field.DeclaringType!.GetEvents(Declared), one => one.Name == field.Name);
         IsHashCode =
             !field.IsPublic
@@ -51,7 +54,8 @@ internal sealed class StateField
     public FieldInfo Field { get; }
 
     /// <summary>
-    /// The property with the field's name, such as <c>Items</c> for <c>_items</c>, or null if there is none.
+    /// The property with the field's name, such as <c>Items</c> for <c>_items</c>, or else the one that the
+    /// field's <c>[JsonPropertyName]</c> names. It is null if there is none.
     /// </summary>
     public PropertyInfo? Property { get; }
 
@@ -140,19 +144,19 @@ internal sealed class StateField
     /// Returns the property that has this field's name, such as <c>Items</c> for <c>_items</c>, or null. An override
     /// replaces the property that is declared beside the field, but a property that only hides it does not.
     /// </summary>
-    private PropertyInfo? FindProperty(Type owner)
+    private PropertyInfo? FindProperty(Type owner, string? name)
     {
-        PropertyInfo? beside = PropertyIn(Field.DeclaringType!);
+        PropertyInfo? beside = PropertyIn(Field.DeclaringType!, name);
         return beside is null || beside.GetMethod is { IsVirtual: true, IsFinal: false }
-            ? Hierarchy(owner).Select(PropertyIn).FirstOrDefault(property => property is not null)
+            ? Hierarchy(owner).Select(type => PropertyIn(type, name)).FirstOrDefault(property => property is not null)
             : beside;
     }
 
-    private PropertyInfo? PropertyIn(Type type) =>
+    private static PropertyInfo? PropertyIn(Type type, string? name) =>
         type.GetProperties(Declared)
-            .Where(one => one.Name.Equals(BareName, StringComparison.OrdinalIgnoreCase))
+            .Where(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             .Where(one => one.GetIndexParameters().Length == 0)
-            .MaxBy(one => one.Name == BareName);
+            .MaxBy(one => one.Name == name);
 
     /// <summary>
     /// Tests whether reflection can see a field that only code uses, as the fields of an application's types are.

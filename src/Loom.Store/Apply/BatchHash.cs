@@ -45,7 +45,7 @@ internal sealed class BatchHash
 
         if (batch.Indexes.Catalog is not null)
         {
-            CatalogCodec.Write(rest, [.. batch.Indexes.Changed]);
+            CatalogCodec.Write(rest, [.. batch.Indexes.Changed], [.. batch.Indexes.ChangedShapes]);
         }
 
         batch.Import?.Encode(rest);

@@ -18,6 +18,8 @@ internal readonly record struct AuditChange(
     (string Name, string Text)[] Details
 )
 {
+    private const string ShapeChange = "shape-change";
+
     /// <summary>
     /// Returns the description of a command, or null if the command changed nothing or only kept leases or tokens
     /// alive.
@@ -91,12 +93,13 @@ internal readonly record struct AuditChange(
         );
     }
 
-    /// <summary>Returns the name of the operation if a command defines or drops indexes, or else null.</summary>
+    /// <summary>Returns the name of the operation if a command defines or drops indexes or changes shapes, or else null.</summary>
     private static string? IndexChangeOf(Command command) =>
         (command as TransactionCommand)?.Transaction.Success switch
         {
             [IndexOperation { Action: IndexAction.Define }, ..] => "index-define",
             [IndexOperation { Action: IndexAction.Drop }, ..] => "index-drop",
+            [IndexOperation { Action: IndexAction.SetShape }, ..] => ShapeChange,
             _ => null,
         };
 
@@ -111,6 +114,10 @@ internal readonly record struct AuditChange(
         {
             PutCommand => ("put", []),
             DeleteCommand => ("delete", []),
+            TransactionCommand when batch.Indexes.ChangedShapes is [_, ..] shapes => (
+                ShapeChange,
+                [("maps", string.Join(',', shapes.Select(one => PrintableKey.Escape(one.Map))))]
+            ),
             TransactionCommand { Transaction.Success: var all } when IndexChangeOf(command) is { } name => (
                 name,
                 [

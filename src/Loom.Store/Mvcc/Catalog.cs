@@ -4,7 +4,7 @@ using Loom.Store.Model;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The maps that have indexes, and the state of each index. It is a part of the replicated state that is no key, so only
+/// The indexes of all maps with their states, and the shapes of those maps. It is a part of the replicated state that is no key, so only
 /// an <see cref="IndexOperation"/> changes it (rule X7). It is immutable.
 /// </summary>
 internal sealed class Catalog
@@ -12,23 +12,40 @@ internal sealed class Catalog
     /// <summary>The max number of a map's indexes. One version of an application has 16, and several may run.</summary>
     public const int MaxIndexesOfMap = 64;
 
-    /// <summary>The max size, because each checkpoint holds the whole catalog. It allows about 15,000 usual indexes.</summary>
+    /// <summary>
+    /// The max size of the indexes, and also of the shapes, because each checkpoint holds the whole catalog. It allows about
+    /// 15,000 usual ones of each.
+    /// </summary>
     public const int MaxBytes = 8 << 20;
 
     private readonly ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogIndex[]> maps;
 
-    private Catalog(ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogIndex[]> maps, long bytes)
+    private Catalog(
+        ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogIndex[]> maps,
+        long bytes,
+        CatalogShapes shapes
+    )
     {
         this.maps = maps;
         Bytes = bytes;
+        Shapes = shapes;
     }
 
     public static Catalog Empty { get; } =
-        new(ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, CatalogIndex[]>(ByteOrder.Instance), 0);
+        new(
+            ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, CatalogIndex[]>(ByteOrder.Instance),
+            0,
+            CatalogShapes.Empty
+        );
 
+    /// <summary>The size of the indexes.</summary>
     public long Bytes { get; }
 
-    public bool IsEmpty => maps.IsEmpty;
+    public CatalogShapes Shapes { get; }
+
+    public bool HasIndexes => !maps.IsEmpty;
+
+    public bool IsEmpty => !HasIndexes && Shapes.Bytes == 0;
 
     /// <summary>All indexes, including dropped ones that still have fill keys, in the order of maps and slots.</summary>
     public CatalogIndex[] All => field ??= [.. maps.Values.SelectMany(static indexes => indexes)];
@@ -53,6 +70,8 @@ internal sealed class Catalog
     /// <summary>Returns the catalog with an index in place of what its slot has.</summary>
     public Catalog With(CatalogIndex index) => Replace(index, [index]);
 
+    public Catalog With(CatalogShape shape) => new(maps, Bytes, Shapes.With(shape));
+
     public Catalog Without(CatalogIndex index) => Replace(index, []);
 
     private Catalog Replace(CatalogIndex place, CatalogIndex[] added)
@@ -61,7 +80,7 @@ internal sealed class Catalog
         CatalogIndex[] old = Of(map);
         CatalogIndex[] next = [.. old.Where(one => one.Slot != place.Slot).Concat(added).OrderBy(one => one.Slot)];
         long bytes = Bytes + next.Sum(one => one.Bytes) - old.Sum(one => one.Bytes);
-        return new(next.Length == 0 ? maps.Remove(map) : maps.SetItem(map, next), bytes);
+        return new(next.Length == 0 ? maps.Remove(map) : maps.SetItem(map, next), bytes, Shapes);
     }
 }
 

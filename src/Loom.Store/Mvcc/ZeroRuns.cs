@@ -1,7 +1,7 @@
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// Run-length encoding of the digit zero, for indexed values in memory. Each integer in a key or an index has 20 digits,
+/// Run-length encoding of the digit zero, for indexed values in memory and in hint files. Each integer in a key or an index has 20 digits,
 /// so that it sorts as text, and most of them are leading zeros.
 /// </summary>
 /// <remarks>

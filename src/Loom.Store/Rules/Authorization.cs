@@ -128,14 +128,18 @@ internal static class Authorization
 
     /// <summary>
     /// An index reads all records of its map, refuses writes to them, and writes fill keys. So a caller that changes it must be
-    /// allowed all that. A step of a build only does earlier what the index's definer has asked for.
+    /// allowed all that. A step of a build only does earlier what the index's definer has asked for. A shape speaks
+    /// for all records, and for no other key.
     /// </summary>
     private static bool IsPermitted(IndexOperation change, Grants grants)
     {
         MapKeys map = new(change.Map);
-        return change.Action == IndexAction.Build
-            ? grants.MayWrite(change.Records)
-            : grants.MayRead(map.Records) && grants.MayWrite(map.Whole);
+        return change.Action switch
+        {
+            IndexAction.Build => grants.MayWrite(change.Records),
+            IndexAction.SetShape => grants.MayRead(map.Records) && grants.MayWrite(map.Records),
+            _ => grants.MayRead(map.Records) && grants.MayWrite(map.Whole),
+        };
     }
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>

@@ -4,20 +4,17 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>Answers a read of the catalog (<see cref="RangeSource.Catalog"/>).</summary>
+/// <summary>Answers a read of the catalog (<see cref="RangeSource.Catalog"/> and <see cref="RangeSource.Shapes"/>).</summary>
 internal static class CatalogReads
 {
     /// <summary>The charge for writing a byte of a definition as JSON. A full catalog takes half the budget of a read.</summary>
     private const long WorkPerByte = 16;
 
     /// <summary>Lists the present indexes of the maps whose records all lie in a range. Each key is the name of a map.</summary>
-    public static RangeResult Run(KeyRange range, IReadState state)
+    public static RangeResult Indexes(KeyRange range, IReadState state)
     {
-        bool isOneMap =
-            MapKeys.PartOf(range.Start.Span, out int nameLength) == MapPart.Record
-            && range == new MapKeys(range.Start[..nameLength]).Records;
         List<KeyValue> pairs = [];
-        foreach (CatalogIndex index in isOneMap ? state.Catalog.Of(range.Start[..nameLength]) : state.Catalog.All)
+        foreach (CatalogIndex index in OnlyMapOf(range) is { } map ? state.Catalog.Of(map.Name) : state.Catalog.All)
         {
             state.Meter?.Charge(WorkMeter.SeekBytes + (2 * index.Map.Name.Length));
             if (!index.IsDropped && range.Covers(index.Map.Records))
@@ -29,13 +26,47 @@ internal static class CatalogReads
             }
         }
 
-        return new()
+        return ResultOf(pairs, state);
+    }
+
+    /// <summary>Lists the shapes of the maps whose records all lie in a range. Each key is the name of a map.</summary>
+    public static RangeResult Shapes(KeyRange range, IReadState state)
+    {
+        CatalogShapes shapes = state.Catalog.Shapes;
+        List<KeyValue> pairs = [];
+        foreach (
+            (ReadOnlyMemory<byte> name, byte[] shape) in OnlyMapOf(range) is { } map
+                ? [shapes.Of(map.Name)]
+                : shapes.All
+        )
+        {
+            state.Meter?.Charge(WorkMeter.SeekBytes + (2 * name.Length));
+            if (shape.Length > 0 && range.Covers(new MapKeys(name).Records))
+            {
+                state.Meter?.Charge(shape.Length);
+                state.Hold(ResponseBound.PairBytes + name.Length + shape.Length);
+                pairs.Add(new(name, shape, default, default, 0, LeaseId.None));
+            }
+        }
+
+        return ResultOf(pairs, state);
+    }
+
+    /// <summary>Returns the map whose records are exactly this range, or null.</summary>
+    private static MapKeys? OnlyMapOf(KeyRange range) =>
+        MapKeys.PartOf(range.Start.Span, out int nameLength) == MapPart.Record
+        && new MapKeys(range.Start[..nameLength]) is var map
+        && range == map.Records
+            ? map
+            : null;
+
+    private static RangeResult ResultOf(List<KeyValue> pairs, IReadState state) =>
+        new()
         {
             Revision = new Revision(state.Revision),
             KeyValues = pairs,
             TotalCount = pairs.Count,
         };
-    }
 
     private static StoredIndex Describe(CatalogIndex index, IReadState state) =>
         new(index.Id, index.Definition)

@@ -24,6 +24,7 @@ internal static class CatalogRule
         return (operation.Action, index) switch
         {
             (IndexAction.Define, null) => Define(operation, state),
+            (IndexAction.SetShape, _) => SetShape(operation, state),
             (IndexAction.Sweep, _) => Sweep(operation, state),
             (_, null) or (IndexAction.Define, _) => 0,
             (IndexAction.Drop, _) => Drop(index, state),
@@ -52,6 +53,24 @@ internal static class CatalogRule
         state.Batch.Indexes.Changed.Add(index);
         state.Batch.Indexes.Catalog = state.Catalog.With(index);
         return state.Catalog.Bytes > maxBytes ? LoomErrorCode.TooManyIndexes : 0;
+    }
+
+    private static LoomErrorCode SetShape(IndexOperation operation, StagedView state)
+    {
+        CatalogShape old = state.Catalog.Shapes.Of(operation.Map);
+        state.Meter.Charge((4L * old.Bytes) + operation.Text.Length);
+        if (!operation.Index.Span.SequenceEqual(StoredShape.HashOf(old.Shape)))
+        {
+            return 0;
+        }
+
+        CatalogShape next = new(operation.Map.ToArray(), operation.Text.ToArray());
+        state.Batch.Indexes.ChangedShapes.Add(next);
+        state.Batch.Indexes.Catalog = state.Catalog.With(next);
+
+        // Known maps get more room than new ones, so that a catalog full of maps stops no deployment.
+        long maxBytes = old.Bytes == 0 ? Catalog.MaxBytes : 2 * Catalog.MaxBytes;
+        return next.Bytes > old.Bytes && state.Catalog.Shapes.Bytes > maxBytes ? LoomErrorCode.TooManyShapes : 0;
     }
 
     private static LoomErrorCode Define(IndexOperation operation, StagedView state)

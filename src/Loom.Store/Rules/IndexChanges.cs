@@ -17,6 +17,9 @@ internal sealed class IndexChanges(WorkMeter meter)
     /// <summary>The lines of the catalog that have changed, for the hash of the command.</summary>
     public List<CatalogIndex> Changed { get; } = [];
 
+    /// <inheritdoc cref="Changed"/>
+    public List<CatalogShape> ChangedShapes { get; } = [];
+
     /// <summary>The entries of the indexes that the command drops.</summary>
     public List<IndexEntries> Dropped { get; } = [];
 
@@ -44,6 +47,7 @@ internal sealed class IndexChanges(WorkMeter meter)
         Ended.Clear();
         Added.Clear();
         Changed.Clear();
+        ChangedShapes.Clear();
         Dropped.Clear();
         Catalog = null;
         AddedBytes = 0;

@@ -26,7 +26,7 @@ internal sealed class IndexRule(StagedView state)
     /// <summary>Stages what follows for indexes from a command's writes. Returns the code of a refusal, or 0.</summary>
     public LoomErrorCode Complete()
     {
-        if (state.Catalog.IsEmpty && state.IndexedPuts.Count == 0)
+        if (!state.Catalog.HasIndexes && state.IndexedPuts.Count == 0)
         {
             return 0;
         }

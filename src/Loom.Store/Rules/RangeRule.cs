@@ -35,9 +35,12 @@ internal static class RangeRule
     {
         if (query.Source != RangeSource.Keys)
         {
-            return query.Source == RangeSource.Catalog
-                ? CatalogReads.Run(query.Range, state)
-                : IndexReads.Run(query, state);
+            return query.Source switch
+            {
+                RangeSource.Catalog => CatalogReads.Indexes(query.Range, state),
+                RangeSource.Shapes => CatalogReads.Shapes(query.Range, state),
+                _ => IndexReads.Run(query, state),
+            };
         }
 
         Revision revision = new(state.Revision);

@@ -10,16 +10,36 @@ namespace Loom.Store.State;
 /// <code>
 /// number of indexes, and for each: map | u8 slot | definition | i64 defined at | start and end of the unbuilt records
 ///                                  i64 built at | u8 is dropped | i64 used at | i32 verified version | problem
+/// number of shapes, and for each:  map | shape
 /// </code>
 /// </remarks>
 internal static class CatalogCodec
 {
     private const int MinIndexBytes = 50;
+    private const int MinShapeBytes = 10;
 
-    public static void Write(WireWriter writer, CatalogIndex[] indexes) => writer.List(indexes, Write);
+    public static void Write(WireWriter writer, CatalogIndex[] indexes, CatalogShape[] shapes)
+    {
+        writer.List(indexes, Write);
+        writer.List(shapes, Write);
+    }
 
-    public static Catalog Read(ref WireReader reader) =>
-        reader.List(MinIndexBytes, ReadIndex).Aggregate(Catalog.Empty, static (catalog, index) => catalog.With(index));
+    public static Catalog Read(ref WireReader reader)
+    {
+        Catalog indexes = reader
+            .List(MinIndexBytes, ReadIndex)
+            .Aggregate(Catalog.Empty, static (catalog, index) => catalog.With(index));
+        return reader.List(MinShapeBytes, ReadShape).Aggregate(indexes, static (catalog, shape) => catalog.With(shape));
+    }
+
+    private static void Write(WireWriter writer, CatalogShape shape)
+    {
+        writer.Blob(shape.Map.Span);
+        writer.Blob(shape.Shape);
+    }
+
+    private static CatalogShape ReadShape(ref WireReader reader) =>
+        new(reader.Blob().ToArray(), reader.Blob().ToArray());
 
     private static void Write(WireWriter writer, CatalogIndex index)
     {

@@ -14,7 +14,7 @@ namespace Loom.Store.State;
 ///  0 u8 format = 8 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
 /// 25 u32 length of the alarms | 29 u32 length of the leases | 33 u32 number of times | 37 i64 erase revision
 /// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases)
-///    i64 added entry bytes | the indexes (CatalogCodec) | the users (AuthStateCodec)
+///    i64 added entry bytes | the indexes and shapes (CatalogCodec) | the users (AuthStateCodec)
 /// </code>
 /// <para>Format 9 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
 /// here, because the checkpoint's file or the snapshot's manifest that holds these bytes is verified as a whole before
@@ -57,7 +57,7 @@ internal sealed record MachineState(
     /// </summary>
     public long EraseRevision { get; init; }
 
-    /// <summary>The secondary indexes.</summary>
+    /// <summary>The secondary indexes and the shapes of maps.</summary>
     public Catalog Catalog { get; init; } = Catalog.Empty;
 
     /// <summary>
@@ -76,8 +76,8 @@ internal sealed record MachineState(
                 + alarmBytes
                 + leaseBytes
                 + sizeof(long)
-                + sizeof(int)
-                + (int)Catalog.Bytes
+                + (2 * sizeof(int))
+                + (int)(Catalog.Bytes + Catalog.Shapes.Bytes)
                 + Auth.EncodedBytes
                 + ImportState.EncodedBytes
         );
@@ -93,7 +93,7 @@ internal sealed record MachineState(
         Alarms.Encode(writer);
         Leases.Encode(writer);
         writer.Int64(AddedEntryBytes);
-        CatalogCodec.Write(writer, Catalog.All);
+        CatalogCodec.Write(writer, Catalog.All, Catalog.Shapes.All);
         writer.Bytes(Auth.Encode());
         Import?.Encode(writer);
         return writer.Written.ToArray();

@@ -8,7 +8,7 @@ namespace Loom.Store.Storage;
 
 /// <summary>
 /// Receives a record's address and all that a start needs to know about the record, which is all but its value. The key
-/// in <paramref name="header"/> is valid only during the call.
+/// and the tail in <paramref name="header"/> are valid only during the call.
 /// </summary>
 internal delegate void RecordVisitor(long address, RecordKey at, in RecordHeader header, RecordMark mark);
 
@@ -29,7 +29,7 @@ internal readonly record struct HintBlock(long From, long Until, ReadOnlyMemory<
 ///    (address - previous address) / 8 | signed main - previous main | signed sub | u8 flags: 1 tombstone, 2 lease, 4 tail
 ///    bytes that the key shares with the previous key | number of further bytes of the key | those bytes
 ///    signed main - create | version | i64 lease, if it has one | bytes of the whole record | u64 its hash
-///    length and bytes of the tail, if it has one
+///    length and bytes (ZeroRuns) of the tail, if it has one
 /// </code>
 /// </summary>
 internal sealed class HintCodec
@@ -40,12 +40,13 @@ internal sealed class HintCodec
     private const byte HasLease = 2;
     private const byte HasTail = 4;
 
-    // The maximum size of a hint without key and tail: nine numbers of up to ten bytes, the flags, the lease and the hash.
-    private const int MostBesideKey = 107;
+    // The maximum size of a hint without key and tail: ten numbers of up to ten bytes, the flags, the lease and the hash.
+    private const int MostBesideKey = 117;
 
     private readonly ArrayBufferWriter<byte> bytes = new();
     private readonly ArrayBufferWriter<byte> blocks = new();
     private byte[] key = new byte[256];
+    private byte[] tailBuffer = [];
     private int keyLength;
     private long first;
     private long address;
@@ -143,8 +144,7 @@ internal sealed class HintCodec
         if (!header.Tail.IsEmpty)
         {
             Put(ref rest, (ulong)header.Tail.Length);
-            header.Tail.CopyTo(rest);
-            rest = rest[header.Tail.Length..];
+            ZeroRuns.Put(ref rest, header.Tail);
         }
 
         bytes.Advance(room.Length - rest.Length);
@@ -214,9 +214,7 @@ internal sealed class HintCodec
             long lease = (flags & HasLease) != 0 ? (long)TakeWord(ref rest) : 0;
             int length = (int)Take(ref rest);
             RecordMark mark = new(TakeWord(ref rest), length, lease != 0);
-            int tailLength = (flags & HasTail) != 0 ? (int)Take(ref rest) : 0;
-            ReadOnlySpan<byte> tail = rest[..tailLength];
-            rest = rest[tailLength..];
+            ReadOnlySpan<byte> tail = (flags & HasTail) != 0 ? TakeTail(ref rest) : [];
             if (address >= from && address < until)
             {
                 RecordHeader header = new(
@@ -230,6 +228,17 @@ internal sealed class HintCodec
                 visit(address, at, header, mark);
             }
         }
+    }
+
+    private ReadOnlySpan<byte> TakeTail(scoped ref ReadOnlySpan<byte> rest)
+    {
+        int length = (int)Take(ref rest);
+        if (tailBuffer.Length < length)
+        {
+            tailBuffer = new byte[2 * length];
+        }
+
+        return tailBuffer.AsSpan(0, ZeroRuns.Take(ref rest, tailBuffer));
     }
 
     private void SetKey(int shared, ReadOnlySpan<byte> own)

@@ -156,6 +156,8 @@ internal static class EtcdError
             or LoomErrorCode.Overflow
             or LoomErrorCode.RecordExists
             or LoomErrorCode.TooManyIndexes
+            or LoomErrorCode.TooManyShapes
+            or LoomErrorCode.ShapeMismatch
             or LoomErrorCode.OutdatedMap
             or LoomErrorCode.IndexNotBuilt
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),

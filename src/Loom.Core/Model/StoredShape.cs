@@ -1,0 +1,25 @@
+using System.Security.Cryptography;
+
+namespace Loom.Store.Model;
+
+/// <summary>
+/// Builds the requests that read and replace the shape of a map, which says what members its records store (rule X8). To the
+/// store a shape is only bytes. Applications compare their classes with it.
+/// </summary>
+internal static class StoredShape
+{
+    /// <summary>The max size of one shape. That is about 10,000 members.</summary>
+    public const int MaxBytes = 512 << 10;
+
+    /// <summary>Returns the read for the shapes of all maps whose records lie in a range. Each key is the name of a map.</summary>
+    public static RangeQuery Query(KeyRange keys) => new(keys) { Source = RangeSource.Shapes };
+
+    /// <summary>Returns the write that stores a shape. It does nothing unless the map still has <paramref name="old"/>.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="old">The shape that the caller has read, or no bytes if there was none.</param>
+    /// <param name="next">The new shape, or no bytes to drop the old one.</param>
+    public static Transaction Replace(MapKeys map, ReadOnlyMemory<byte> old, ReadOnlyMemory<byte> next) =>
+        new([], [new IndexOperation(IndexAction.SetShape, map.Name, HashOf(old.Span)) { Text = next }], []);
+
+    public static byte[] HashOf(ReadOnlySpan<byte> shape) => SHA256.HashData(shape);
+}

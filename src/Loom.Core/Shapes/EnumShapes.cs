@@ -1,0 +1,31 @@
+namespace Loom.Store.Shapes;
+
+/// <summary>Describes enums, for keys and for each serializer.</summary>
+internal static class EnumShapes
+{
+    /// <summary>Describes an enum, which may be nullable, that is stored as its numbers.</summary>
+    public static TypeShape ByNumber(Type declared) => Of(declared, value => (value.ToString("D"), IsNumber: true));
+
+    /// <summary>Describes an enum, which may be nullable, by what a function stores for each of its values.</summary>
+    public static TypeShape Of(Type declared, Func<Enum, (string Text, bool IsNumber)> store)
+    {
+        Type type = Nullable.GetUnderlyingType(declared) ?? declared;
+        MemberShape[] cases =
+        [
+            .. from name in Enum.GetNames(type)
+            group name by store((Enum)Enum.Parse(type, name)) into same
+            from one in CasesOf(same.Key.Text, same.Key.IsNumber, [.. same])
+            select one,
+        ];
+        string form = Array.Exists(cases, one => one.Meanings is not null)
+            ? ShapeForms.EnumByNumber
+            : ShapeForms.EnumByName;
+        return new([ShapeForms.OfValue(declared, form)]) { Cases = cases, Source = type };
+    }
+
+    /// <summary>Of several names with one value only one is written, but all are read.</summary>
+    private static IEnumerable<MemberShape> CasesOf(string stored, bool isNumber, string[] names) =>
+        isNumber
+            ? [new(stored) { Meanings = names }]
+            : (names.Contains(stored) ? names : [stored]).Select(name => new MemberShape(name));
+}

@@ -1,0 +1,160 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Records;
+using Loom.Store.Values;
+
+namespace Loom.Store.Shapes;
+
+/// <summary>A place in a JSON record, as far as it decides what is stored there.</summary>
+/// <param name="Contract">How the serializer writes it.</param>
+/// <param name="IsQuoted">Whether it is written as text although it is a number, as the key of a dictionary is.</param>
+internal readonly record struct JsonPlace(JsonTypeInfo Contract, bool IsQuoted = false);
+
+/// <summary>Derives the shape of a class from the metadata with which System.Text.Json writes it. That works in a native program too.</summary>
+internal sealed class JsonShapes : TypeTable<JsonPlace>
+{
+    private static readonly ConditionalWeakTable<JsonTypeInfo, ValueShape> Known = [];
+
+    /// <exception cref="NotSupportedException">The class has a private cache that would be stored.</exception>
+    public static ValueShape Of(JsonTypeInfo contract) => Known.GetValue(contract, Measure);
+
+    private static ValueShape Measure(JsonTypeInfo contract)
+    {
+        bool hasReferences =
+            contract.Options.ReferenceHandler is { } handler && handler != ReferenceHandler.IgnoreCycles;
+        return new JsonShapes().DescribeAll(hasReferences ? "JSON with references" : ValueShape.Json, new(contract));
+    }
+
+    protected override TypeShape Describe(JsonPlace type)
+    {
+        Type declared = type.Contract.Type;
+        JsonTypeInfo contract =
+            TypeFacts.OptionalOf(declared) is { } inner && !HasOwnConverter(type.Contract)
+                ? type.Contract.Options.GetTypeInfo(inner)
+                : type.Contract;
+        return contract.Kind switch
+        {
+            JsonTypeInfoKind.Object => DescribeObject(contract),
+            JsonTypeInfoKind.None => DescribeValue(
+                Nullable.GetUnderlyingType(declared) is not null ? declared : contract.Type,
+                type with
+                {
+                    Contract = contract,
+                }
+            ),
+            _ => DescribeCollection(contract),
+        };
+    }
+
+    private static bool HasOwnConverter(JsonTypeInfo contract) =>
+        contract.Converter.GetType().Assembly != typeof(JsonSerializer).Assembly;
+
+    private static TypeShape DescribeValue(Type declared, JsonPlace place)
+    {
+        Type type = place.Contract.Type;
+        if (type.IsEnum)
+        {
+            return EnumShapes.Of(declared, value => Store(value, place));
+        }
+
+        if (HasOwnConverter(place.Contract))
+        {
+            return new([ShapeForms.Converted]);
+        }
+
+        bool takesAll = type == typeof(object) || type.Assembly == typeof(JsonElement).Assembly;
+        bool isQuotedNumber = place.IsQuoted && Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Decimal;
+        return new([
+            takesAll ? ShapeForms.Any : ShapeForms.OfValue(declared, isQuotedNumber ? $"{type.Name} as text" : null),
+        ]);
+    }
+
+    private static (string Text, bool IsNumber) Store(Enum value, JsonPlace place)
+    {
+        try
+        {
+            JsonElement stored = JsonSerializer.SerializeToElement(value, place.Contract);
+            bool isNumber = stored.ValueKind == JsonValueKind.Number;
+
+            // The key of a dictionary has the name, even where a value has the number.
+            return isNumber && place.IsQuoted ? (value.ToString(), false) : (stored.ToString(), isNumber);
+        }
+        catch (Exception refusal) when (refusal is not OutOfMemoryException)
+        {
+            // The application's converter does not store this value, so any name will do.
+            return (value.ToString(), false);
+        }
+    }
+
+    private TypeShape DescribeCollection(JsonTypeInfo contract)
+    {
+        string form =
+            contract.KeyType is not null ? ShapeForms.Dictionary
+            : Collections.IsUnorderedType(contract.Type) ? ShapeForms.Set
+            : ShapeForms.List;
+        return new([form])
+        {
+            Key = contract.KeyType is { } key
+                ? PositionOf(new(contract.Options.GetTypeInfo(key), IsQuoted: key.IsEnum))
+                : null,
+            Element = PositionOf(new(contract.Options.GetTypeInfo(contract.ElementType!))),
+        };
+    }
+
+    private TypeShape DescribeObject(JsonTypeInfo contract)
+    {
+        bool isAbstract = contract.Type.IsAbstract;
+        return new([isAbstract ? ShapeForms.AbstractObject : ShapeForms.Object])
+        {
+            Source = contract.Type,
+            Members = isAbstract ? null : DescribeMembers(contract),
+            Discriminator = contract.PolymorphismOptions?.TypeDiscriminatorPropertyName,
+            Cases = contract
+                .PolymorphismOptions?.DerivedTypes.Where(one => one.TypeDiscriminator is not null)
+                .Select(one => new MemberShape(one.TypeDiscriminator!.ToString()!)
+                {
+                    Type = PositionOf(new(contract.Options.GetTypeInfo(one.DerivedType))),
+                    Meanings = one.TypeDiscriminator is int ? [one.DerivedType.Name] : null,
+                })
+                .ToArray(),
+        };
+    }
+
+    private MemberShape[] DescribeMembers(JsonTypeInfo owner)
+    {
+        JsonPropertyInfo[] state = [.. owner.Properties.Where(member => StateMembers.Has(member, owner))];
+        SampleObjects samples = new(owner, state);
+        samples.RefuseCaches();
+        return Array.ConvertAll(state, member =>
+        {
+            JsonNumberHandling numbers = member.NumberHandling ?? owner.NumberHandling ?? owner.Options.NumberHandling;
+            bool isEnum = (Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType).IsEnum;
+            JsonPlace held = new(
+                SelectorPaths.ContractOf(member),
+                !isEnum && numbers.HasFlag(JsonNumberHandling.WriteAsString)
+            );
+            bool hasDefault = samples.TryMeasureDefault(member, held.Contract, out string? value);
+            return new MemberShape(member.Name)
+            {
+                Type = PositionOf(held),
+                Source = member.AttributeProvider as MemberInfo,
+                IsRequired = !hasDefault,
+                Default = value,
+                MayBeMissing = IsLeftOut(member, value),
+            };
+        });
+    }
+
+    /// <summary>Returns whether the serializer leaves a member out when it has its default, as with <c>WhenWritingNull</c>.</summary>
+    private static bool IsLeftOut(JsonPropertyInfo member, string? defaultValue) =>
+        member.Options.DefaultIgnoreCondition switch
+        {
+            _ when member.ShouldSerialize is not null => defaultValue is not null,
+            JsonIgnoreCondition.WhenWritingDefault => defaultValue is not null,
+            JsonIgnoreCondition.WhenWritingNull => defaultValue == "null",
+            _ => false,
+        };
+}

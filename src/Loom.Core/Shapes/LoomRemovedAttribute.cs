@@ -1,0 +1,26 @@
+using System.Reflection;
+
+namespace Loom;
+
+/// <summary>
+/// Declares that a stored class no longer has a member, or an enum a value, or a base class a derived type. Without it, Loom
+/// cannot tell a removal from a rename, and refuses the class with <see cref="LoomErrorCode.ShapeMismatch"/>.
+/// </summary>
+/// <remarks>
+/// The attribute deletes nothing. Updates keep the stored values of a removed member, so a rollback finds them. A record loses them
+/// only if the place of one is uncertain, as in a changed element of a list. A record that holds a removed value of an enum, or a
+/// removed type, can no longer be read.
+/// </remarks>
+/// <param name="names">The names as they are stored, which the error message gives.</param>
+[AttributeUsage(
+    AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Interface,
+    AllowMultiple = true
+)]
+public sealed class LoomRemovedAttribute(params string[] names) : Attribute
+{
+    /// <summary>The stored names of what was removed.</summary>
+    public IReadOnlyList<string> Names { get; } = names;
+
+    internal static string[] NamesOf(Type type) =>
+        [.. type.GetCustomAttributes<LoomRemovedAttribute>(inherit: true).SelectMany(one => one.Names)];
+}

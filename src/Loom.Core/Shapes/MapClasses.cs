@@ -1,0 +1,39 @@
+namespace Loom.Store.Shapes;
+
+/// <summary>A serializer that can describe what it stores. Only Loom's own can.</summary>
+internal interface IHasShape
+{
+    /// <summary>The shape of the values. It is the same object for the same class and options.</summary>
+    ValueShape Shape { get; }
+}
+
+/// <summary>What one map object reads and writes. Map objects for which this is equal need only one check in a process.</summary>
+/// <param name="Key">The type of the keys.</param>
+/// <param name="Version">The version of the map.</param>
+/// <param name="Records">The shape of that version, or null if Loom does not know the serializer.</param>
+/// <param name="OlderVersion">The version of <c>KeepWritingVersion</c>, if there is one.</param>
+/// <param name="OlderRecords">The shape of that version.</param>
+internal sealed record MapClasses(
+    Type Key,
+    int Version,
+    ValueShape? Records,
+    int? OlderVersion,
+    ValueShape? OlderRecords
+)
+{
+    public MapShape ToShape()
+    {
+        SortedDictionary<int, ValueShape> versions = [];
+        if (Records is not null)
+        {
+            versions[Version] = Records;
+        }
+
+        if (OlderRecords is not null)
+        {
+            versions[OlderVersion!.Value] = OlderRecords;
+        }
+
+        return new(KeyShapes.Of(Key), versions);
+    }
+}

@@ -1,0 +1,133 @@
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.Store.Shapes;
+
+/// <summary>Compares the classes of a map with the shape in one store, and remembers the result (rule X8). Safe from any thread.</summary>
+/// <remarks>
+/// Once the stored shape includes the classes, the result holds for good, because each later class is compared with them. A class
+/// that has only read is not in the shape, so its result expires. A refusal is never remembered.
+/// </remarks>
+internal sealed class ShapeCheck(string map, MapShape own)
+{
+    private const int MaxRaces = 32;
+    private const long RecheckMilliseconds = 10_000;
+
+    private readonly Lock gate = new();
+    private readonly RangeQuery query = StoredShape.Query(new MapKeys(map).Records);
+    private volatile Result? last;
+    private Task? recording;
+
+    /// <summary>Returns whether an earlier comparison still allows this use.</summary>
+    public bool Allows(ShapeUse use) =>
+        last is { History.HasEnded: false } result
+        && result.Use >= use
+        && (result.Until is not { } until || Environment.TickCount64 < until);
+
+    /// <summary>Compares the classes with the shape in the replica of this process.</summary>
+    public void Compare(ILoomLocalStore store, ShapeUse use)
+    {
+        StoreHistory history = store.History;
+        TransactionReads? caller = TransactionReads.Current;
+        TransactionReads.Enter(null);
+        try
+        {
+            _ = Decide(store.Range(query), use, history);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
+        {
+            Skip(history);
+        }
+        finally
+        {
+            TransactionReads.Enter(caller);
+        }
+    }
+
+    /// <summary>Compares the classes with the stored shape. For a write, it then adds them to that shape.</summary>
+    public async Task CompareAsync(ILoomStore store, ShapeUse use, ReadConsistency consistency, CancellationToken ct)
+    {
+        StoreHistory history = store.History;
+        TransactionReads.Enter(null);
+        try
+        {
+            // The change does nothing if another class came first. The next round shows that, and compares with it.
+            for (int races = 0; races < MaxRaces; races++)
+            {
+                RangeResult read = await store.RangeAsync(query, consistency, ct).ConfigureAwait(false);
+                if (Decide(read, use, history) is not { } change)
+                {
+                    return;
+                }
+
+                await store.TransactAsync(change, null, ct).ConfigureAwait(false);
+            }
+
+            throw TypedErrors.Conflict(map, MaxRaces);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
+        {
+            Skip(history);
+        }
+        catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
+        {
+            throw TypedErrors.NotSent($"the shape of the map '{map}'", unknown);
+        }
+    }
+
+    /// <summary>Adds the classes to the stored shape. Concurrent first writes share one such call, which the store's timeouts bound.</summary>
+    public Task RecordAsync(ILoomStore store, CancellationToken ct)
+    {
+        ct.ThrowIfCancellationRequested();
+        lock (gate)
+        {
+            if (recording is not { IsCompleted: false })
+            {
+                recording = CompareAsync(store, ShapeUse.Write, ReadConsistency.Linearizable, CancellationToken.None);
+            }
+
+            return recording.WaitAsync(ct);
+        }
+    }
+
+    /// <summary>Applies the rules to a stored shape. Returns the change of it that must come before a write, or else null.</summary>
+    private Transaction? Decide(RangeResult read, ShapeUse use, StoreHistory history)
+    {
+        ReadOnlyMemory<byte> bytes = read.KeyValues is [var only] ? only.Value : default;
+        MapShape? stored = bytes.IsEmpty ? null : MapShape.Read(bytes.Span) ?? throw ShapeErrors.Unreadable(map);
+        if (own.MergeInto(stored, map, writes: use == ShapeUse.Write) is not { } union)
+        {
+            last = new(ShapeUse.Write, history, Until: null);
+            return null;
+        }
+
+        if (use == ShapeUse.Write)
+        {
+            byte[] next = union.Write();
+            return next.Length <= StoredShape.MaxBytes
+                ? StoredShape.Replace(new(map), bytes, next)
+                : throw ShapeErrors.TooLarge();
+        }
+
+        // A map that had neither a shape nor a record may get both at any moment.
+        last = new(stored is null ? use : ShapeUse.ReadRecord, history, Environment.TickCount64 + RecheckMilliseconds);
+        return null;
+    }
+
+    /// <summary>Lets a user pass who has rights to only some records. Such a user may neither see nor change the shape of all.</summary>
+    private void Skip(StoreHistory history) =>
+        last = new(ShapeUse.Write, history, Environment.TickCount64 + RecheckMilliseconds);
+
+    private sealed record Result(ShapeUse Use, StoreHistory History, long? Until);
+}
+
+/// <summary>What a caller is about to do with a map. A comparison that allows one use allows those before it too.</summary>
+internal enum ShapeUse
+{
+    /// <summary>It relies on the form of the keys: it deletes, counts, or has found no record.</summary>
+    UseKeys,
+
+    /// <summary>It has fetched a record, and will deserialize it.</summary>
+    ReadRecord,
+    Write,
+}

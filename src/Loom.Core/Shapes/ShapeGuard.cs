@@ -1,0 +1,129 @@
+using System.Collections.Concurrent;
+using Loom.Store.Locks;
+using Loom.Store.Records;
+
+namespace Loom.Store.Shapes;
+
+/// <summary>Keeps one map object from using records that its classes do not fit (rule X8). Safe from any thread.</summary>
+/// <remarks>
+/// A reader calls it after it has fetched a record, and before it deserializes that. A shape is stored before its first record, so
+/// the replica that has served the record has the shape too. Thus a local read stays local, and works without a quorum.
+/// </remarks>
+/// <param name="map">The name of the map.</param>
+/// <param name="describe">Returns the classes of the map object.</param>
+/// <param name="isEnabled">The value of <see cref="LoomMapOptions.ChecksShape"/>.</param>
+internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isEnabled)
+{
+    /// <summary>The max number of results for one user of a store. Beyond it all are dropped, and made again when needed.</summary>
+    private const int MaxChecks = 16_384;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
+
+    // An application may make a new map object for each request, so the results belong to the store.
+    private static readonly PerUser<ConcurrentDictionary<(string, MapClasses), ShapeCheck>> Checks = new(() => []);
+
+    private volatile Tuple<ILoomStore, ShapeCheck>? last;
+
+    /// <summary>Returns the shape of the map object's own classes.</summary>
+    public MapShape Describe() => describe().ToShape();
+
+    /// <summary>Describes the classes now, which the first call would otherwise do.</summary>
+    public void Prepare() => _ = isEnabled ? describe() : null;
+
+    /// <summary>Makes the next call look at the classes again, because the map object has got another version.</summary>
+    public void Reset() => last = null;
+
+    public bool Allows(ILoomStore store, ShapeUse use) => !isEnabled || CheckOf(store).Allows(use);
+
+    /// <inheritdoc cref="CheckReadAsync"/>
+    public void CheckRead(ILoomStore store, bool hasRecord)
+    {
+        if (!Allows(store, UseOf(hasRecord)))
+        {
+            CheckOf(store).Compare((ILoomLocalStore)store, UseOf(hasRecord));
+        }
+    }
+
+    /// <summary>Throws ShapeMismatch unless the map object may read and delete. On a replica it never waits.</summary>
+    public Task CheckReadAsync(ILoomStore store, bool hasRecord, CancellationToken ct = default)
+    {
+        if (store is not ILoomLocalStore && !Allows(store, UseOf(hasRecord)))
+        {
+            return CheckOf(store).CompareAsync(store, UseOf(hasRecord), ReadConsistency.Local, ct);
+        }
+
+        if (store is ILoomLocalStore)
+        {
+            CheckRead(store, hasRecord);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Checks before a watch delivers a record. It retries through an outage, as the watch itself does.</summary>
+    public Task CheckEventAsync(ILoomStore store, CancellationToken ct) =>
+        Allows(store, ShapeUse.ReadRecord)
+            ? Task.CompletedTask
+            : RetryAsync(
+                () => CheckReadAsync(store, hasRecord: true, ct),
+                error => error.IsTransient ? RetryAfter : null,
+                ct
+            );
+
+    /// <summary>Checks for a host that starts. Its replica may be far behind, so this waits until the cluster answers.</summary>
+    public Task CheckStartAsync(ILoomStore store, CancellationToken ct) =>
+        isEnabled
+            ? RetryAsync(
+                () => CheckOf(store).CompareAsync(store, ShapeUse.UseKeys, ReadConsistency.Linearizable, ct),
+                error => error.IsTransient ? RetryAfter : null,
+                ct
+            )
+            : Task.CompletedTask;
+
+    /// <summary>Adds the classes to the stored shape, or throws ShapeMismatch. Call it before a put that <see cref="Allows"/> does not allow.</summary>
+    /// <param name="store">The store.</param>
+    /// <param name="pauseAfter">Returns the pause before a retry, or null to throw the error. Without it there is no retry.</param>
+    /// <param name="ct">Stops the waiting.</param>
+    public Task CheckWriteAsync(ILoomStore store, Func<LoomException, TimeSpan?>? pauseAfter, CancellationToken ct) =>
+        RetryAsync(() => CheckOf(store).RecordAsync(store, ct), pauseAfter, ct);
+
+    private static ShapeUse UseOf(bool hasRecord) => hasRecord ? ShapeUse.ReadRecord : ShapeUse.UseKeys;
+
+    private static async Task RetryAsync(
+        Func<Task> check,
+        Func<LoomException, TimeSpan?>? pauseAfter,
+        CancellationToken ct
+    )
+    {
+        await Retries.RunAsync(TryAsync, (error, _) => pauseAfter?.Invoke(error), ct).ConfigureAwait(false);
+
+        async ValueTask<bool> TryAsync()
+        {
+            await check().ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    private ShapeCheck CheckOf(ILoomStore store)
+    {
+        if (last is (var known, var check) && known == store)
+        {
+            return check;
+        }
+
+        ConcurrentDictionary<(string, MapClasses), ShapeCheck> all = Checks.Of(store);
+        MapClasses classes = describe();
+        if (!all.TryGetValue((map, classes), out check))
+        {
+            if (all.Count >= MaxChecks)
+            {
+                all.Clear();
+            }
+
+            check = all.GetOrAdd((map, classes), new ShapeCheck(map, classes.ToShape()));
+        }
+
+        last = new(store, check);
+        return check;
+    }
+}

@@ -1,0 +1,132 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Shapes;
+
+/// <summary>
+/// Walks a stored shape and that of a class side by side, and builds the shape that the map has once this class has written too.
+/// Whether it may do so is for <see cref="ShapeRules"/> to say.
+/// </summary>
+/// <remarks>
+/// Types are matched by their place in the record, so a class may be renamed or split in two. Each pair of types is visited once,
+/// which ends a type that holds itself. Nothing is ever removed, because an old record may still have it.
+/// </remarks>
+internal sealed class ShapeUnion
+{
+    /// <summary>The max number of pairs. No more would fit into <see cref="StoredShape.MaxBytes"/>.</summary>
+    private const int MaxTypes = StoredShape.MaxBytes / 16;
+
+    private readonly Dictionary<(int? Stored, int? Own), int> positions = [];
+    private readonly Queue<(TypeShape? Stored, TypeShape? Own, string Path)> open = [];
+    private readonly TypeShape[] storedTypes;
+    private readonly TypeShape[] ownTypes;
+
+    public ShapeUnion(ValueShape? stored, ValueShape own)
+    {
+        storedTypes = stored?.Types ?? [];
+        ownTypes = own.Types;
+        List<TypeShape> types = [];
+        _ = Visit(stored is null ? null : 0, 0, "");
+        while (open.TryDequeue(out (TypeShape? Stored, TypeShape? Own, string Path) next))
+        {
+            types.Add(Unite(next.Stored, next.Own, next.Path));
+        }
+
+        Result = new(own.Format, [.. types]);
+    }
+
+    public ValueShape Result { get; }
+
+    /// <summary>Whether the result says anything that the stored shape does not.</summary>
+    public bool HasNews { get; private set; }
+
+    /// <summary>The places that both shapes have, from the outside in.</summary>
+    public List<SharedPlace> Shared { get; } = [];
+
+    /// <summary>Returns the position that the union of two types gets, and queues them if they are a new pair.</summary>
+    private int? Visit(int? stored, int? own, string path)
+    {
+        if (stored is null && own is null)
+        {
+            return null;
+        }
+
+        if (positions.TryAdd((stored, own), positions.Count))
+        {
+            open.Enqueue(
+                (stored is null ? null : storedTypes[stored.Value], own is null ? null : ownTypes[own.Value], path)
+            );
+        }
+
+        return positions.Count <= MaxTypes ? positions[(stored, own)] : throw ShapeErrors.TooLarge();
+    }
+
+    private TypeShape Unite(TypeShape? stored, TypeShape? own, string path)
+    {
+        // A type that takes any JSON says nothing about its place, so the other one counts alone.
+        if (stored is not null && own?.Forms is [ShapeForms.Any])
+        {
+            own = null;
+        }
+        else if (own is not null && stored?.Forms is [ShapeForms.Any])
+        {
+            stored = null;
+        }
+
+        bool isShared = stored is not null && own is not null;
+        if (isShared)
+        {
+            Shared.Add(new(path, stored!, own!));
+        }
+
+        bool bothHaveMembers = stored?.Members is not null && own?.Members is not null;
+        return new(Unite(stored?.Forms, own?.Forms)!)
+        {
+            Key = Visit(stored?.Key, own?.Key, ShapePath.Key(path)),
+            Element = Visit(stored?.Element, own?.Element, ShapePath.Element(path)),
+            Members = Unite(stored?.Members, own?.Members, bothHaveMembers, name => ShapePath.Member(path, name)),
+            Cases = Unite(stored?.Cases, own?.Cases, isShared, name => ShapePath.Case(path, name)),
+            Discriminator = stored?.Discriminator ?? own?.Discriminator,
+        };
+    }
+
+    private MemberShape[]? Unite(MemberShape[]? stored, MemberShape[]? own, bool isShared, Func<string, string> pathOf)
+    {
+        if (stored is null && own is null)
+        {
+            return null;
+        }
+
+        ILookup<string, MemberShape> before = (stored ?? []).ToLookup(one => one.Name);
+        ILookup<string, MemberShape> now = (own ?? []).ToLookup(one => one.Name);
+        return
+        [
+            .. from name in before.Concat(now).Select(one => one.Key).Distinct()
+            select Unite(before[name].FirstOrDefault(), now[name].FirstOrDefault(), isShared, pathOf(name)),
+        ];
+    }
+
+    private MemberShape Unite(MemberShape? stored, MemberShape? own, bool isShared, string path)
+    {
+        // Records depend on a default if they are older than the member, or if their writer leaves it out.
+        bool usesDefault = own is not null && (own.MayBeMissing || (isShared && stored is null));
+        MemberShape union = (stored ?? new(own!.Name)) with
+        {
+            IsRequired = stored?.IsRequired == true || own?.IsRequired == true,
+            MayBeMissing = stored?.MayBeMissing == true || usesDefault || (isShared && own is null),
+            Default = stored?.Default ?? (usesDefault ? own!.Default : null),
+        };
+        HasNews |= union != stored;
+        return union with
+        {
+            Type = Visit(stored?.Type, own?.Type, path),
+            Meanings = Unite(stored?.Meanings, own?.Meanings),
+        };
+    }
+
+    private string[]? Unite(string[]? stored, string[]? own)
+    {
+        string[] added = [.. (own ?? []).Except(stored ?? [])];
+        HasNews |= added.Length > 0;
+        return added.Length == 0 ? stored : [.. stored ?? [], .. added];
+    }
+}
