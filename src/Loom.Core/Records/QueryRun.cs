@@ -187,6 +187,8 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         first = first with { KeysOnly = FetchesRecords };
         try
         {
+            // The advice to build a missing index would mislead a class that does not fit.
+            await Map.Shape.CheckReadAsync(reader.Store, hasRecord: false, ct).ConfigureAwait(false);
             reader = await GroupQuery
                 .PrepareAsync(reader, Map.Indexes, selection.Index, first, ct)
                 .ConfigureAwait(false);

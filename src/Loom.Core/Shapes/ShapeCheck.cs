@@ -93,6 +93,12 @@ internal sealed class ShapeCheck(string map, MapShape own)
     /// <summary>Applies the rules to a stored shape. Returns the change of it that must come before a write, or else null.</summary>
     private Transaction? Decide(RangeResult read, ShapeUse use, StoreHistory history)
     {
+        // A refusal must also end what an empty map has allowed.
+        if (last is { Use: ShapeUse.UseKeys })
+        {
+            last = null;
+        }
+
         ReadOnlyMemory<byte> bytes = read.KeyValues is [var only] ? only.Value : default;
         MapShape? stored = bytes.IsEmpty ? null : MapShape.Read(bytes.Span) ?? throw ShapeErrors.Unreadable(map);
         if (own.MergeInto(stored, map, writes: use == ShapeUse.Write) is not { } union)

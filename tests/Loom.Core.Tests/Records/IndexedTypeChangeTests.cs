@@ -276,6 +276,7 @@ internal sealed class IndexedTypeChangeTests
 
     internal sealed record Shared(string Name, int Count)
     {
+        [JsonInclude]
         public int Share => 100 / Count;
     }
 }

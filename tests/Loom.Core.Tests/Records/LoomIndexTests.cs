@@ -280,6 +280,7 @@ internal sealed class LoomIndexTests
             older.AddIndex($"{unique}", (key, _) => key, unique);
         }
 
+        await older.PutAsync(1, Stage.New);
         await newer.PutAsync(1, byName ? LaterStage.Checked : LaterStage.Paid);
         await (
             way switch

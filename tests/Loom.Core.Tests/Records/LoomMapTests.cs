@@ -162,7 +162,12 @@ internal sealed class LoomMapTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<string, Item> packed = new(store, "m", LoomSerializer.MessagePack<Item>());
-        LoomMap<string, Item> json = new(store, "m", LoomSerializer.Json(ShopJson.Default.Item));
+        LoomMap<string, Item> json = new(
+            store,
+            "m",
+            LoomSerializer.Json(ShopJson.Default.Item),
+            new LoomMapOptions { ChecksShape = false }
+        );
         await packed.PutAsync("p", new Item("a", 1));
         await json.PutAsync("j", new Item("a", 1));
 
@@ -177,7 +182,8 @@ internal sealed class LoomMapTests
         );
         Assert.That(() => packed.Get("j"), Refused(LoomErrorCode.UnreadableRecord));
         Assert.That(
-            async () => await new LoomMap<int, Item>(store, "m").All().KeysAsync(),
+            async () =>
+                await new LoomMap<int, Item>(store, "m", new LoomMapOptions { ChecksShape = false }).All().KeysAsync(),
             Refused(LoomErrorCode.UnreadableRecord)
         );
     }

@@ -58,7 +58,7 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         await Indexed(store).Map.PutAsync(1, Ann);
-        LoomMap<int, Dictionary<string, string>> changed = new(store, "m");
+        LoomMap<int, Dictionary<string, string>> changed = new(store, "m", new LoomMapOptions { ChecksShape = false });
         Dictionary<string, string> value = new() { ["Age"] = "old" };
 
         Assert.That(
@@ -73,7 +73,7 @@ internal sealed class MapDefinitionTests
     public async Task An_old_writer_that_lacks_a_unique_member_goes_on()
     {
         ILoomStore store = SuiteStore.Open();
-        LoomMap<int, Item> items = new(store, "m");
+        LoomMap<int, Item> items = new(store, "m", new LoomMapOptions { ChecksShape = false });
         await items.AddIndex("count", item => item.Count, unique: true).RebuildAsync();
 
         await Plain(store).PutAsync(1, Ann);
@@ -85,7 +85,7 @@ internal sealed class MapDefinitionTests
     public async Task Queries_fail_while_a_record_lacks_a_member_whose_default_is_not_known()
     {
         ILoomStore store = SuiteStore.Open();
-        LoomMap<int, WithToken> map = new(store, "m");
+        LoomMap<int, WithToken> map = new(store, "m", new LoomMapOptions { ChecksShape = false });
         LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token, unique: true);
         await byToken.RebuildAsync();
         await Plain(store).PutAsync(1, Ann);
@@ -206,6 +206,9 @@ internal sealed class MapDefinitionTests
         await People.FillAsync(store);
         List<string> calls = [];
         People people = new(OtherProcess.Of(store, calls.Add));
+
+        // The first read of a process also fetches the shape of the map.
+        await people.Map.GetAsync(30);
         calls.Clear();
 
         LoomPage<int, User> page = await people.ByAge.All().Descending().ToPageAsync(3);
@@ -281,7 +284,7 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, Ann);
-        LoomMap<int, WithToken> map = new(store, "m");
+        LoomMap<int, WithToken> map = new(store, "m", new LoomMapOptions { ChecksShape = false });
         LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token);
         Assert.That(
             () => byToken.RebuildAsync(),

@@ -197,7 +197,7 @@ public sealed partial class UnknownMemberTests
         JsonSerializerOptions web = new(JsonSerializerDefaults.Web);
         Assert.That(
             Update(LoomSerializer.Json<Part>(web), """{"NAME":"a","x":1}""", _ => new("b")),
-            Is.EqualTo("""{"name":"b","x":1}""")
+            Is.EqualTo("""{"Name":"b","x":1}""")
         );
         Assert.That(
             Update(LoomSerializer.Json<Renamed>(), """{"Old":"a","Note":"n","Hidden":1}""", old =>
@@ -287,7 +287,8 @@ public sealed partial class UnknownMemberTests
         );
     }
 
-    private static LoomMap<string, T> Packed<T>(ILoomStore store) => new(store, "m", LoomSerializer.MessagePack<T>());
+    private static LoomMap<string, T> Packed<T>(ILoomStore store) =>
+        new(store, "m", LoomSerializer.MessagePack<T>(), new LoomMapOptions { ChecksShape = false });
 
     private static Site Grow(Site? old) => old! with { Size = old.Size + 1 };
 
@@ -305,6 +306,7 @@ public sealed partial class UnknownMemberTests
     {
         public string? Name { get; set; }
 
+        [JsonInclude]
         public int Length => Name!.Length;
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

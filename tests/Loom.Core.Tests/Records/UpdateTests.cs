@@ -100,6 +100,7 @@ internal sealed class UpdateTests
             async () => await store.CommitAsync(async t => await t.UpdateAsync(map, "n", Increment)),
         ];
 
+        await map.PutAsync("first", 0);
         node.LostResponse = () => Unknown;
         Assert.That(async () => await ways[way](), Throws.TypeOf<OutcomeUnknownException>());
         Assert.That((runs, map.Get("n")), Is.EqualTo((1, 1)));

@@ -198,8 +198,10 @@ internal sealed class EntityTests
     [Needs(Need.OwnStore)]
     public void Own_options_store_fields_too_under_their_naming_policy()
     {
-        ILoomSerializer<PaymentMethod> web = LoomSerializer.Json<PaymentMethod>(JsonSerializerOptions.Web);
-        byte[] bytes = web.Serialize(new("4111", Expiration));
+        ILoomSerializer<PaymentMethod> camel = LoomSerializer.Json<PaymentMethod>(
+            new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.CamelCase }
+        );
+        byte[] bytes = camel.Serialize(new("4111", Expiration));
         Assert.That(JsonElement.Parse(bytes).GetProperty("cardNumber").GetString(), Is.EqualTo("4111"));
     }
 
@@ -211,7 +213,7 @@ internal sealed class EntityTests
         Assert.That(
             Json(plain),
             Is.EqualTo(
-                """{"Name":"a","At":"1970-01-01T00:00:00Z","Limits":[{"Least":1,"Most":9,"Step":2}],"Named":{"k":null},"Length":1}"""
+                """{"Name":"a","At":"1970-01-01T00:00:00Z","Limits":[{"Least":1,"Most":9,"Step":2}],"Named":{"k":null}}"""
             )
         );
         Order order = NewOrder();

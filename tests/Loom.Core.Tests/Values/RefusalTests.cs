@@ -403,6 +403,7 @@ public sealed partial class RefusalTests
 
     internal sealed record Failure(string? Text)
     {
+        [JsonInclude]
         public int Length => Text!.Length;
     }
 

@@ -128,6 +128,7 @@ internal sealed class IndexReplicaTests
             < 28 => new CompactCommand(past),
             < 29 => Of(new DeleteOperation(Map.Whole with { Start = random.Next(2) == 0 ? Key() : Map.Whole.Start })),
             < 33 => Of(new DeleteOperation(KeyRange.Single(Key()))),
+            < 36 => new TransactionCommand(StoredShape.Replace(Map, state.Catalog.Shapes.Of(Map.Name).Shape, Key())),
             < 50 => Of(Put() with { Value = default, KeepValue = true }),
             < 75 => new TransactionCommand(new([unchanged], [Put()], [])),
             _ => Of(Put(), Put()),

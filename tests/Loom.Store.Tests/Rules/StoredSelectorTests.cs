@@ -168,6 +168,35 @@ internal sealed class StoredSelectorTests
     }
 
     [Test]
+    public async Task A_catalog_full_of_shapes_refuses_only_new_maps_and_the_advice_works()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await store.Map<int, int>("known").PutAsync(1, 1);
+        int maps = 0;
+        for (int bytes = StoredShape.MaxBytes; bytes > 0; bytes /= 4)
+        {
+            await Assert.ThatAsync(() => FillAsync(bytes), ErrorCode.IsThrown(LoomErrorCode.TooManyShapes));
+        }
+
+        await store.Map<int, long>("known").PutAsync(1, 2);
+        await Assert.ThatAsync(
+            () => store.Map<int, int>("new").PutAsync(1, 1),
+            ErrorCode.IsThrown(LoomErrorCode.TooManyShapes)
+        );
+        await new LoomMap<int, int>(store, "new", new LoomMapOptions { ChecksShape = false }).PutAsync(1, 1);
+        await store.TransactAsync(StoredShape.Replace(new("m0"), new byte[StoredShape.MaxBytes], next: default));
+        await store.Map<int, int>("new").PutAsync(1, 1);
+
+        async Task FillAsync(int bytes)
+        {
+            while (maps < 100)
+            {
+                await store.TransactAsync(StoredShape.Replace(new($"m{maps++}"), old: default, new byte[bytes]));
+            }
+        }
+    }
+
+    [Test]
     public async Task The_catalog_has_a_limited_size()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

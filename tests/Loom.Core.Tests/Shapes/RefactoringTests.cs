@@ -1,0 +1,91 @@
+using System.Collections.Concurrent;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Shapes;
+
+/// <summary>Deploys each usual refactoring beside the old release, with random writes of both, and rolls it back (rule X8).</summary>
+[OnEachStore]
+internal sealed class RefactoringTests
+{
+    [TestCaseSource(typeof(Refactorings), nameof(Refactorings.All))]
+    [Needs(Need.Memory)]
+    public async Task A_refactoring_keeps_each_value_or_is_refused_with_advice_that_works(Refactoring change)
+    {
+        await using SuiteStore test = new();
+        Fleet fleet = new(test);
+        await fleet.RunAsync(change.Old);
+        if (change.Advice is not null)
+        {
+            IServer refused = change.New.Start(test.Store);
+            Revision before = await test.Store.ReadBarrierAsync();
+            foreach (
+                Func<Task> call in (Func<Task>[])
+                    [
+                        () => refused.GetAsync(0),
+                        () => refused.PutAsync(0, 1),
+                        () => refused.StepAsync(0),
+                        () => refused.CountAsync(0),
+                    ]
+            )
+            {
+                await Assert.ThatAsync(
+                    () => call(),
+                    ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch).And.Message.Contains(change.Advice)
+                );
+            }
+
+            Assert.That(await test.Store.ReadBarrierAsync(), Is.EqualTo(before));
+        }
+
+        IRelease next = change.Fixed ?? change.New;
+        await fleet.RunAsync(change.Old, next);
+        await fleet.RunAsync(next);
+        await fleet.RunAsync(change.Old);
+    }
+
+    private sealed class Fleet(SuiteStore test)
+    {
+        private readonly Dictionary<int, int> acknowledged = [];
+        private readonly ConcurrentDictionary<int, int> target = [];
+        private readonly Random random = TestContext.CurrentContext.Random;
+
+        /// <summary>Starts a new process of each release, lets them write, and compares all that they see.</summary>
+        public async Task RunAsync(params IRelease[] releases)
+        {
+            IServer[] servers = Array.ConvertAll(releases, one => one.Start(test.StartProcess().Store));
+            await Task.WhenAll(servers.Select(one => one.BuildIndexAsync()));
+            using CancellationTokenSource stop = new();
+            Task feeding = Task.WhenAll(servers.Select(one => one.FeedAsync(target, stop.Token)));
+            for (int step = 0; step < 8; step++)
+            {
+                await WriteAsync(servers[step % servers.Length], random.Next(3));
+                await Task.WhenAll(servers.Select(CompareAsync));
+            }
+
+            await Wait.UntilAsync(() => acknowledged.All(target.Contains), "the target equals the map");
+            await stop.CancelAsync();
+            await feeding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        private async Task WriteAsync(IServer server, int id)
+        {
+            bool updates = acknowledged.TryGetValue(id, out int old) && random.Next(3) > 0;
+            acknowledged[id] = updates ? (old + 1) % 3 : random.Next(3);
+            await (updates ? server.StepAsync(id) : server.PutAsync(id, acknowledged[id]));
+        }
+
+        private async Task CompareAsync(IServer server)
+        {
+            foreach ((int id, int number) in acknowledged)
+            {
+                Assert.That(await server.GetAsync(id), Is.EqualTo(number));
+                Assert.That(
+                    await server.CountAsync(number),
+                    Is.EqualTo(acknowledged.Values.Count(one => one == number))
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,209 @@
+using System.Text.Json.Serialization;
+using Loom.Store.Model;
+using Loom.Store.Shapes;
+using Loom.Testing;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using NUnit.Framework.Constraints;
+
+namespace Loom.Core.Tests.Shapes;
+
+/// <summary>When and for whom a class is compared with its map, and the changes that take more than two releases (rule X8).</summary>
+[OnEachStore]
+internal sealed class ShapeTests
+{
+    private static Constraint IsRefused => ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch);
+
+    [Test]
+    public async Task Each_call_is_refused_although_the_class_was_there_before_the_first_record()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Renamed> map = new(store, "m");
+        Assert.That(await map.GetAsync(1), Is.Null);
+        Revision first = await store.Map<int, Account>("m").PutAsync(1, new(100));
+        Func<Task>[] calls =
+        [
+            async () => await map.GetAsync(1),
+            async () => await map.GetRecordAsync(1),
+            async () => await map.GetManyAsync([1]),
+            async () => await map.ContainsKeyAsync(1),
+            async () => await map.All().ToListAsync(),
+            async () => await map.WatchAsync(first).FirstAsync(),
+            () => Task.FromResult(store.Local().Map<int, Renamed>("m").Get(1)),
+            () => Task.FromResult(store.Local().Map<int, Renamed>("m").GetRecord(1)),
+            () => map.InsertAsync(2, new()),
+            () => map.PutIfUnchangedAsync(1, new(), first),
+            () => map.LoadAsync([new Renamed()], _ => 1),
+            () => map.DeleteAsync(1),
+            () => map.All().DeleteAsync(),
+            () => store.CommitAsync(async t => await t.GetAsync(map, 1)),
+            () => store.CommitAsync(async t => await t.GetRecordAsync(map, 1)),
+            () => store.CommitAsync(t => t.Put(map, 1, new())),
+            () => store.CommitAsync(t => t.Delete(map, 1)),
+        ];
+        foreach ((int number, Func<Task> call) in calls.Index())
+        {
+            await Assert.ThatAsync(() => call(), IsRefused, $"call {number}");
+        }
+
+        Assert.That(await store.ReadBarrierAsync(), Is.EqualTo(first));
+    }
+
+    [Test]
+    public async Task Of_two_classes_that_race_for_a_new_map_one_is_refused()
+    {
+        await using SuiteStore test = new();
+        Task[] puts =
+        [
+            test.Store.Map<int, Account>("m").PutAsync(1, new()),
+            test.OpenNeighbour().Map<int, Renamed>("m").PutAsync(2, new()),
+        ];
+        await Assert.ThatAsync(() => Task.WhenAll(puts), IsRefused);
+        Assert.That(puts.Count(put => put.IsCompletedSuccessfully), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_class_may_read_some_members_but_writes_without_a_required_one_only_if_it_says_so()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Needy>("m").PutAsync(1, new(100, "fr"));
+
+        Assert.That(await store.Map<int, Account>("m").GetAsync(1), Is.EqualTo(new Account(100)));
+        await Assert.ThatAsync(
+            () => store.Map<int, Account>("m").PutAsync(2, new()),
+            IsRefused.And.Message.Contains("[LoomRemoved(\"Language\")]")
+        );
+        await store.Map<int, ReplacedFixed>("m").UpdateAsync(1, old => old! with { Amount = 105 });
+        Assert.That(await store.Map<int, English>("m").GetAsync(1), Is.EqualTo(new English(105, "fr")));
+    }
+
+    [Test]
+    public async Task A_default_on_which_records_depend_can_neither_change_nor_go()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Account>("m").PutAsync(1, new());
+        await store.Map<int, English>("m").PutAsync(2, new());
+
+        await Assert.ThatAsync(
+            async () => await store.Map<int, French>("m").GetAsync(1),
+            IsRefused.And.Message.Contains("Keep the default \"en\"")
+        );
+        await Assert.ThatAsync(async () => await store.Map<int, Needy>("m").GetAsync(2), IsRefused);
+    }
+
+    [Test]
+    public async Task A_member_that_was_removed_from_a_list_blocks_no_update_once_it_is_declared()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, English[]>("m").PutAsync(1, [new(1)]);
+
+        await Assert.ThatAsync(
+            () => store.Map<int, Account[]>("m").UpdateAsync(1, _ => [new(2)]),
+            ErrorCode.IsThrown(LoomErrorCode.OutdatedMap).And.Message.Contains("[LoomRemoved(\"Language\")] on Account")
+        );
+        await store.Map<int, ReplacedFixed[]>("m").UpdateAsync(1, _ => [new(2)]);
+        Assert.That(await store.Map<int, Account[]>("m").GetAsync(1), Is.EqualTo(new[] { new Account(2) }));
+    }
+
+    [Test]
+    public async Task A_private_cache_must_be_declared()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await Assert.ThatAsync(
+            () => store.Map<int, Caching>("m").PutAsync(1, new([1])),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("[JsonIgnore] on sum")
+        );
+
+        CachingFixed value = new([1]);
+        (int sum, Guid id) = (value.Sum, value.Id);
+        value.Parts.Add(2);
+        await store.Map<int, CachingFixed>("m").PutAsync(1, value);
+        CachingFixed read = (await store.Map<int, CachingFixed>("m").GetAsync(1))!;
+        Assert.That((sum, read.Sum, read.Id), Is.EqualTo((1, 3, id)));
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task A_test_store_with_the_shapes_of_production_stops_the_start_of_a_host()
+    {
+        await using LoomTestStore production = new();
+        await production.Store.Map<int, Account>("m").PutAsync(1, new());
+        string file = Path.GetTempFileName();
+        await using LoomTestStore test = new();
+        await Assert.ThatAsync(() => test.LoadShapesAsync(file), Throws.TypeOf<FormatException>());
+        await File.WriteAllBytesAsync(
+            file,
+            ShapeFile.Write(production.Store.Range(StoredShape.Query(KeyRange.All)).KeyValues)
+        );
+        await test.LoadShapesAsync(file);
+        await Assert.ThatAsync(() => test.LoadShapesAsync(file), Throws.InvalidOperationException);
+        File.Delete(file);
+
+        await Assert.ThatAsync(StartAsync<Renamed>, IsRefused);
+        await StartAsync<RenamedFixed>();
+
+        async Task StartAsync<T>()
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddLoom().AddMap<int, T>("m").Services.UseLoomTestStore(test);
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            await host.StopAsync();
+        }
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task Only_a_writer_of_all_records_changes_the_shape_and_only_a_reader_of_all_sees_it()
+    {
+        await using LoomTestStore test = new();
+        await test.Store.Map<string, Account>("m").PutAsync("a", new(1));
+        KeyValue stored = test.Store.Range(StoredShape.Query(KeyRange.All)).KeyValues[0];
+        ILoomAuth auth = test.Store.Auth;
+        foreach (string name in (string[])["root", "reader", "tenant"])
+        {
+            await auth.AddRoleAsync(name);
+            await auth.AddUserAsync(name, null);
+            await auth.GrantRoleAsync(name, name);
+        }
+
+        await auth.GrantPermissionAsync("reader", new(PermissionKind.Read, KeyRange.Prefix("m/")));
+        await auth.GrantPermissionAsync("tenant", new(PermissionKind.ReadWrite, KeyRange.Prefix("m/r/a")));
+        await auth.EnableAsync();
+        ILoomStore reader = test.Store.As(LoomIdentity.FromUser("reader"));
+        ILoomStore tenant = test.Store.As(LoomIdentity.FromUser("tenant"));
+
+        Transaction drop = StoredShape.Replace(new("m"), stored.Value, next: default);
+        await Assert.ThatAsync(() => reader.TransactAsync(drop), ErrorCode.IsThrown(LoomErrorCode.PermissionDenied));
+        await Assert.ThatAsync(() => tenant.TransactAsync(drop), ErrorCode.IsThrown(LoomErrorCode.PermissionDenied));
+        await Assert.ThatAsync(
+            async () => await tenant.RangeAsync(StoredShape.Query(new MapKeys("m").Records)),
+            ErrorCode.IsThrown(LoomErrorCode.PermissionDenied)
+        );
+        await Assert.ThatAsync(async () => await reader.Map<string, Renamed>("m").GetAsync("a"), IsRefused);
+        Assert.That(await tenant.Map<string, Account>("m").GetAsync("a"), Is.EqualTo(new Account(1)));
+    }
+
+    private sealed record Caching(List<int> Parts)
+    {
+        private int? sum;
+
+        public int Sum => sum ??= Parts.Sum();
+    }
+
+    private sealed record CachingFixed(List<int> Parts)
+    {
+        [JsonIgnore]
+        private int? sum;
+
+        [JsonInclude]
+        private Guid? id;
+
+        public int Sum => sum ??= Parts.Sum();
+
+        public Guid Id => id ??= Guid.NewGuid();
+    }
+}
