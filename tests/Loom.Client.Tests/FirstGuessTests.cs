@@ -53,7 +53,7 @@ internal sealed class FirstGuessTests
     {
         string name = Guid.NewGuid().ToString("N");
         await using LoomClient store = SharedServers.Follower.Connect(options =>
-            options.JsonOptions = JsonSerializerOptions.Web
+            options.JsonOptions = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase }
         );
         Item pear = new("pear");
         JobQueue jobs = store.Jobs(name);

@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
-using Loom.Store.Shapes;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;

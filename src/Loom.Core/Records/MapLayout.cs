@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Shapes;
 
 namespace Loom.Store.Records;
 

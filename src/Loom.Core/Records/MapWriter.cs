@@ -1,4 +1,3 @@
-using Loom.Store.Shapes;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;

@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Shapes;
 using Loom.Store.Values;
 
 namespace Loom.Store.Records;

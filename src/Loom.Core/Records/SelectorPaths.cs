@@ -38,7 +38,7 @@ internal sealed class SelectorPaths
             throw new NotSupportedException($"{TypeFacts.NameOf(owner.Type)}.{name} is no stored member.");
         }
 
-        JsonTypeInfo held = ContractOf(member);
+        JsonTypeInfo held = StateMembers.ContractOf(member);
         bool hasDefault = MemberDefaults.TryFind(contract, member, held, out JsonElement? value);
         IndexTerm term = new(hasDefault ? TermKind.Member : TermKind.RequiredMember, owner.Term)
         {
@@ -106,20 +106,6 @@ internal sealed class SelectorPaths
             place.Type != place.Contract.Type
             && place.Contract.Options.Converters.Any(one => one.CanConvert(place.Contract.Type))
         );
-
-    /// <summary>Returns how a member's value is serialized, which its own <c>[JsonConverter]</c> may decide.</summary>
-    public static JsonTypeInfo ContractOf(JsonPropertyInfo member)
-    {
-        JsonSerializerOptions options = member.Options;
-        if (member.CustomConverter is { } converter)
-        {
-            options = new(options);
-            options.Converters.Insert(0, converter);
-            options.MakeReadOnly();
-        }
-
-        return options.GetTypeInfo(member.PropertyType);
-    }
 
     /// <summary>Returns the number of each name under which an enum is stored, or null if it is stored as numbers.</summary>
     private static SortedDictionary<string, decimal>? NumbersOf(JsonOperand place)

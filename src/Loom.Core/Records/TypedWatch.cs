@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Loom.Store.Shapes;
 
 namespace Loom.Store.Records;
 

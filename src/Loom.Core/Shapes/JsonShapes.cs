@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Loom.Store.Records;
 using Loom.Store.Values;
 
 namespace Loom.Store.Shapes;
@@ -133,7 +132,7 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
             JsonNumberHandling numbers = member.NumberHandling ?? owner.NumberHandling ?? owner.Options.NumberHandling;
             bool isEnum = (Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType).IsEnum;
             JsonPlace held = new(
-                SelectorPaths.ContractOf(member),
+                StateMembers.ContractOf(member),
                 !isEnum && numbers.HasFlag(JsonNumberHandling.WriteAsString)
             );
             bool hasDefault = samples.TryMeasureDefault(member, held.Contract, out string? value);

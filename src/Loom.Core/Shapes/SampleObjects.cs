@@ -4,7 +4,6 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Loom.Store.Records;
 using Loom.Store.Values;
 
 namespace Loom.Store.Shapes;

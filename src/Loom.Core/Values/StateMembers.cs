@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Store.Values;
@@ -16,4 +17,18 @@ internal static class StateMembers
         member is { Get: not null, IsExtensionData: false }
         && JsonFaults.IsReadBack(member, owner)
         && !Repeating.TryGetValue(member, out _);
+
+    /// <summary>Returns how a member's value is serialized, which its own <c>[JsonConverter]</c> may decide.</summary>
+    public static JsonTypeInfo ContractOf(JsonPropertyInfo member)
+    {
+        JsonSerializerOptions options = member.Options;
+        if (member.CustomConverter is { } converter)
+        {
+            options = new(options);
+            options.Converters.Insert(0, converter);
+            options.MakeReadOnly();
+        }
+
+        return options.GetTypeInfo(member.PropertyType);
+    }
 }

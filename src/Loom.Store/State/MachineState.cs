@@ -11,12 +11,12 @@ namespace Loom.Store.State;
 /// <para>What a later version adds goes here, with the next format. The encoding is little-endian, and equal states
 /// have equal bytes:</para>
 /// <code>
-///  0 u8 format = 8 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
+///  0 u8 format = 10 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
 /// 25 u32 length of the alarms | 29 u32 length of the leases | 33 u32 number of times | 37 i64 erase revision
 /// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases)
 ///    i64 added entry bytes | the indexes and shapes (CatalogCodec) | the users (AuthStateCodec)
 /// </code>
-/// <para>Format 9 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
+/// <para>Format 11 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
 /// here, because the checkpoint's file or the snapshot's manifest that holds these bytes is verified as a whole before
 /// they are read.</para>
 /// </remarks>
@@ -37,8 +37,8 @@ internal sealed record MachineState(
 )
 {
     private const string Part = "The store's state";
-    private const byte FormatWithImport = 9;
-    private const byte Format = 8;
+    private const byte FormatWithImport = 11;
+    private const byte Format = 10;
     private const int HeaderBytes = 45;
     private const int TimeBytes = 16;
 

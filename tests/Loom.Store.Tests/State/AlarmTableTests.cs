@@ -7,7 +7,7 @@ namespace Loom.Store.Tests.State;
 
 internal sealed class AlarmTableTests
 {
-    private const string NoIndexes = "0000000000000000" + "00000000";
+    private const string NoCatalog = "0000000000000000" + "00000000" + "00000000";
 
     private static readonly Gen<Alarm> AnyAlarm = Gen.Select(
         Gen.Int[1, 3],
@@ -95,7 +95,7 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(state.Encode()),
             Is.EqualTo(
-                "08"
+                "0A"
                     + "0C00000000000000"
                     + "0700000000000000"
                     + "0500000000000000"
@@ -107,14 +107,14 @@ internal sealed class AlarmTableTests
                     + "E803000000000000"
                     + Alarms
                     + Leases
-                    + NoIndexes
+                    + NoCatalog
                     + Nobody
             )
         );
         Assert.That(
             Convert.ToHexString(MachineState.Initial.Encode()),
             Is.EqualTo(
-                "08"
+                "0A"
                     + "0100000000000000"
                     + "FFFFFFFFFFFFFFFF"
                     + "0000000000000000"
@@ -127,7 +127,7 @@ internal sealed class AlarmTableTests
                     + "02"
                     + "00000000"
                     + "0000"
-                    + NoIndexes
+                    + NoCatalog
                     + Nobody
             )
         );
@@ -140,7 +140,7 @@ internal sealed class AlarmTableTests
         AllLeases leases = new([new Lease(4, 60, 9, "b"), new Lease(5, 60, 9, "a")]);
         MachineState state = MachineState.Initial with { Leases = leases, Import = new ImportState(1, 2, 3) };
         const string Header =
-            "09"
+            "0B"
             + "0100000000000000"
             + "FFFFFFFFFFFFFFFF"
             + "0000000000000000"
@@ -155,7 +155,7 @@ internal sealed class AlarmTableTests
         string noUsers = Convert.ToHexString(AuthState.Initial.Encode());
         Assert.That(
             Convert.ToHexString(state.Encode()),
-            Is.EqualTo(Header + "010000" + "02" + "02000000" + Owners + First + Second + NoIndexes + noUsers + Import)
+            Is.EqualTo(Header + "010000" + "02" + "02000000" + Owners + First + Second + NoCatalog + noUsers + Import)
         );
         Assert.That(MachineState.Decode(state.Encode()).Import, Is.EqualTo(state.Import));
     }
@@ -187,12 +187,12 @@ internal sealed class AlarmTableTests
 
         Assert.That(() => MachineState.Decode([.. good, 0]), Throws.TypeOf<RaftException>());
         Assert.That(
-            () => MachineState.Decode([10, .. good[1..]]),
+            () => MachineState.Decode([12, .. good[1..]]),
             Throws
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("format 10")
+                .And.Message.Contains("format 12")
         );
         Assert.That(
             () =>
@@ -202,13 +202,13 @@ internal sealed class AlarmTableTests
             Throws.TypeOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.Corruption)
         );
         byte[] twice = [.. good];
-        twice[^53] = 3; // the second alarm's member: now both are the same
+        twice[^57] = 3; // the second alarm's member: now both are the same
         Assert.That(
             () => MachineState.Decode(twice),
             Throws.TypeOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.Corruption)
         );
         byte[] unknown = [.. good];
-        unknown[^55] = 9; // a kind of a later version
+        unknown[^59] = 9; // a kind of a later version
         Assert.That(
             () => MachineState.Decode(unknown),
             Throws.TypeOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.CannotOpen)

@@ -1,11 +1,11 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Loom.Store.Records;
+using Loom.Store.Shapes;
 using Loom.Store.Values;
 using MessagePack;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Store.Records;
 
 /// <summary>Derives the shape of a class as MessagePack stores it: its public members, under their names or numbers.</summary>
 [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]

@@ -6,7 +6,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Loom.Store.Records;
+namespace Loom.Store.Values;
 
 /// <summary>Finds the value under which an index holds the records that are older than the indexed member.</summary>
 /// <remarks>
@@ -124,7 +124,7 @@ internal static class MemberDefaults
             foreach (JsonPropertyInfo member in members)
             {
                 writer.WritePropertyName(member.Name);
-                WriteEmpty(writer, SelectorPaths.ContractOf(member));
+                WriteEmpty(writer, StateMembers.ContractOf(member));
             }
 
             writer.WriteEndObject();
@@ -136,7 +136,7 @@ internal static class MemberDefaults
         }
         catch
         {
-            Values.ReadMembers.Clear();
+            ReadMembers.Clear();
             throw;
         }
     }

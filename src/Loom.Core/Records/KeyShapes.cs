@@ -1,7 +1,7 @@
-using Loom.Store.Records;
+using Loom.Store.Shapes;
 using Loom.Store.Values;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Store.Records;
 
 /// <summary>Describes the key of a map.</summary>
 internal static class KeyShapes

@@ -1,4 +1,6 @@
-namespace Loom.Store.Shapes;
+using Loom.Store.Shapes;
+
+namespace Loom.Store.Records;
 
 /// <summary>A serializer that can describe what it stores. Only Loom's own can.</summary>
 internal interface IHasShape
