@@ -45,6 +45,13 @@ internal sealed class Mirror<TValue>
     public IAsyncDisposable Run(LoomMap<int, TValue> map, SubscriptionOptions? options = null) =>
         new Running(new Subscription(map, this), options ?? Options());
 
+    /// <summary>Runs the subscription in a process that has another class for the records, and makes rows of them.</summary>
+    public IAsyncDisposable Run<TRecord>(
+        LoomMap<int, TRecord> map,
+        Func<TRecord, TValue> toRow,
+        SubscriptionOptions? options = null
+    ) => new Running(new Converting<TRecord>(map, this, toRow), options ?? Options());
+
     /// <summary>Waits until a copy has ended, and the rows are those of the map.</summary>
     public async Task EqualsAsync(LoomMap<int, TValue> map)
     {
@@ -109,6 +116,44 @@ internal sealed class Mirror<TValue>
 
         public override Task HandleAsync(SubscriptionBatch<int, TValue> batch, CancellationToken cancellationToken) =>
             target.CommitAsync(batch, clears: false);
+    }
+
+    private sealed class Converting<TRecord>(
+        LoomMap<int, TRecord> map,
+        Mirror<TValue> target,
+        Func<TRecord, TValue> toRow
+    ) : LoomSubscription<int, TRecord>(map, "mirror")
+    {
+        public override Task<string?> GetPositionAsync(CancellationToken cancellationToken) =>
+            Task.FromResult(target.KeepsPosition ? target.Position : PositionNotKept);
+
+        public override Task BeginCopyAsync(
+            SubscriptionBatch<int, TRecord> batch,
+            CancellationToken cancellationToken
+        ) => target.CommitAsync(Convert(batch), clears: true);
+
+        public override Task HandleAsync(SubscriptionBatch<int, TRecord> batch, CancellationToken cancellationToken) =>
+            target.CommitAsync(Convert(batch), clears: false);
+
+        private SubscriptionBatch<int, TValue> Convert(SubscriptionBatch<int, TRecord> batch) =>
+            new()
+            {
+                Changes = [.. batch.Changes.Select(Convert)],
+                Position = batch.Position,
+                PreviousPosition = batch.PreviousPosition,
+                Revision = batch.Revision,
+                CopyReason = batch.CopyReason,
+                EndsCopy = batch.EndsCopy,
+            };
+
+        private LoomChange<int, TValue> Convert(LoomChange<int, TRecord> change) =>
+            new()
+            {
+                Kind = change.Kind,
+                Key = change.Key,
+                Value = change.Kind == WatchEventKind.Put ? toRow(change.Value!) : default,
+                Revision = change.Revision,
+            };
     }
 
     private sealed class Running : IAsyncDisposable

@@ -484,14 +484,14 @@ internal static class Checks
         "subscription-behind",
         "A subscription is behind",
         "A change of its map has waited for five minutes. The handler fails or is too slow, so the target shows old data.",
-        "Read the log of the application, and check the target. If the error names a record that cannot be read, correct or delete that record. The subscription then continues by itself."
+        "Read the log of the application, and check the target. If the error names a record that cannot be read, correct or delete that record. If it names a member or a version that the process lacks, deploy a release that has it, or do what the error says. The subscription then continues by itself."
     );
 
     public static readonly Check SubscriptionStopped = Add(
         "subscription-stopped",
         "No process runs a subscription",
         "Its target gets no changes. The store holds history for it, by default for 24 hours. After that it begins with a new copy.",
-        "Start the application that has the subscription. If it is no longer needed, delete it: loom del loom/subscriptions/MAP/NAME/.state"
+        "Start the application that has the subscription. If it is no longer needed, delete it: loom del loom/subscriptions/MAP/NAME/. --prefix"
     );
 
     public static IReadOnlyList<Check> All => Known;

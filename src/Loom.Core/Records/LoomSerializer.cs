@@ -60,5 +60,10 @@ public static class LoomSerializer
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> MessagePack<T>() =>
-        new MessagePackValues<T>(MessagePackFormats.Options, MessagePackFormats.Strict, MessagePackShapes.Of);
+        new MessagePackValues<T>(
+            MessagePackFormats.Options,
+            MessagePackFormats.Strict,
+            MessagePackFormats.StrictUnlessRemoved,
+            MessagePackShapes.Of
+        );
 }

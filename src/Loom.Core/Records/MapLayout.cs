@@ -187,6 +187,16 @@ internal sealed partial class MapLayout<TKey, TValue>
         }
     }
 
+    /// <summary>
+    /// Returns a member of a readable record that <see cref="ReadValue"/> skips, or else null. What an upgrade function
+    /// or a serializer of the application skips is not known.
+    /// </summary>
+    public string? FirstUnknown(KeyValue record)
+    {
+        (int version, ReadOnlyMemory<byte> bytes) = RecordVersion.Split(record.Value);
+        return version == Version ? (format.Serializer as IKeepsUnknown)?.FirstUnknown(bytes) : null;
+    }
+
     public TValue ReadValue(string id, KeyValue record) => format.Read(new(RecordPrefix, id), record.Value);
 
     private MapClasses DescribeClasses() =>

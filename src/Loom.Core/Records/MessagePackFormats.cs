@@ -23,6 +23,9 @@ internal sealed class MessagePackFormats : IFormatterResolver
     /// </summary>
     public static MessagePackSerializerOptions Strict { get; } = NewOptions();
 
+    /// <summary>Options like <see cref="Strict"/> that let a member pass which its type declares as removed.</summary>
+    public static MessagePackSerializerOptions StrictUnlessRemoved { get; } = NewOptions();
+
     public IMessagePackFormatter<T>? GetFormatter<T>() => Known<T>.Formatter ??= Make<T>();
 
     /// <summary>Returns the public properties and fields of a type, which MessagePack writes unless they are ignored.</summary>
@@ -125,6 +128,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
         private readonly IMessagePackFormatter<T> standard;
         private readonly MemberInfo[] members;
         private readonly HashSet<object> keys;
+        private readonly string[] removed = LoomRemovedAttribute.NamesOf(typeof(T));
 
         /// <summary>
         /// The constructor parameters that have a default value, each with its key, which is a name or a number.
@@ -155,9 +159,9 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
         public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
         {
-            if (options == Strict && !reader.IsNil)
+            if ((options == Strict || options == StrictUnlessRemoved) && !reader.IsNil)
             {
-                RequireKnown(reader.CreatePeekReader());
+                RequireKnown(reader.CreatePeekReader(), options == Strict ? [] : removed);
             }
 
             if (defaults.Length == 0 || reader.IsNil || Complete(reader.CreatePeekReader(), options) is not { } whole)
@@ -184,7 +188,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
                 .Where(one => one.GetParameters().All(parameter => MemberOf(parameter) is not null))
                 .MaxBy(one => (one.IsDefined(typeof(SerializationConstructorAttribute)), one.GetParameters().Length));
 
-        private void RequireKnown(MessagePackReader stored)
+        private void RequireKnown(MessagePackReader stored, string[] allowed)
         {
             bool isMap = stored.NextMessagePackType == MessagePackType.Map;
             int count = isMap ? stored.ReadMapHeader() : stored.ReadArrayHeader();
@@ -192,7 +196,11 @@ internal sealed class MessagePackFormats : IFormatterResolver
             {
                 // The type itself writes nil for a number that it leaves out.
                 object key = isMap ? stored.ReadString()! : i;
-                if (!keys.Contains(key) && (isMap || !stored.IsNil || i == count - 1))
+                if (
+                    !keys.Contains(key)
+                    && (isMap || !stored.IsNil || i == count - 1)
+                    && !allowed.Contains(key.ToString())
+                )
                 {
                     throw new FormatException(key.ToString());
                 }

@@ -9,6 +9,7 @@ namespace Loom.Store.Records;
 internal sealed class MessagePackValues<T>(
     MessagePackSerializerOptions options,
     MessagePackSerializerOptions strict,
+    MessagePackSerializerOptions strictUnlessRemoved,
     Func<Type, ValueShape> describe
 ) : ValueFormat(typeof(T)), ILoomSerializer<T>, IKeepsUnknown, ITestsItself, IHasShape
 {
@@ -35,24 +36,31 @@ internal sealed class MessagePackValues<T>(
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
 
-    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next)
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
+        FirstUnknown(key, stored, strict) is { } member
+            ? throw TypedErrors.CannotKeep(key, member, "MessagePack")
+            : next;
+
+    public string? FirstUnknown(ReadOnlyMemory<byte> stored) => FirstUnknown("", stored, strictUnlessRemoved);
+
+    protected override byte[] Write(object value) => MessagePackSerializer.Serialize((T)value, options);
+
+    protected override object? Read(byte[] bytes) => MessagePackSerializer.Deserialize<T>(bytes, options);
+
+    private string? FirstUnknown(string key, ReadOnlyMemory<byte> stored, MessagePackSerializerOptions refusing)
     {
         try
         {
-            _ = MessagePackSerializer.Deserialize<T>(stored, strict);
-            return next;
+            _ = MessagePackSerializer.Deserialize<T>(stored, refusing);
+            return null;
         }
         catch (MessagePackSerializationException wrapped)
         {
             // In rare cases MessagePack uses names of its own, as for a hidden member. If the type writes the same
             // bytes again, it lacks no member.
             return Write(Serializers.Read(this, key, stored)!).AsSpan().SequenceEqual(stored.Span)
-                ? next
-                : throw TypedErrors.CannotKeep(key, wrapped.GetBaseException().Message, "MessagePack");
+                ? null
+                : wrapped.GetBaseException().Message;
         }
     }
-
-    protected override byte[] Write(object value) => MessagePackSerializer.Serialize((T)value, options);
-
-    protected override object? Read(byte[] bytes) => MessagePackSerializer.Deserialize<T>(bytes, options);
 }

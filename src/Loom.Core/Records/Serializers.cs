@@ -78,6 +78,9 @@ internal interface IKeepsUnknown
     /// </summary>
     /// <exception cref="LoomException">OutdatedMap: a member cannot be kept.</exception>
     byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next);
+
+    /// <summary>Returns a member of a readable value that the type neither has nor declares as removed, or else null.</summary>
+    string? FirstUnknown(ReadOnlyMemory<byte> stored);
 }
 
 /// <summary>

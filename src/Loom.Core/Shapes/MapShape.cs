@@ -57,17 +57,6 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
             return union.Result;
         }
     }
-
-    /// <summary>Returns whether this shape's newest version, or a member of its records, is missing from another shape.</summary>
-    public bool AddsMembersTo(MapShape other)
-    {
-        (int version, ValueShape? own) = Versions.LastOrDefault();
-        return own is not null
-            && (
-                !other.Versions.TryGetValue(version, out ValueShape? old)
-                || new ShapeUnion(old, own).Shared.Exists(place => place.AddedMembers.Any())
-            );
-    }
 }
 
 [JsonSourceGenerationOptions(

@@ -13,6 +13,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
     private readonly CancellationTokenSource stop;
     private readonly IAsyncEnumerator<WatchBatch> batches;
+    private readonly TimeProvider time;
     private Task<bool> next;
 
     public ChangeFeed(ILoomStore store, KeyRange range, Revision from, CancellationToken ct)
@@ -25,6 +26,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
             IncludeBookmarks = true,
         };
         IAsyncEnumerable<WatchBatch> watch = store.WatchAsync(query, CancellationToken.None);
+        time = store.Time;
         stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         batches = watch.GetAsyncEnumerator(stop.Token);
         next = batches.MoveNextAsync().AsTask();
@@ -32,6 +34,18 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
     /// <summary>Whether <see cref="TakeAsync"/> would return without waiting.</summary>
     public bool IsReady => next.IsCompletedSuccessfully;
+
+    /// <summary>Waits until <see cref="TakeAsync"/> would end at once. It returns false if the time is up before that.</summary>
+    public async ValueTask<bool> WaitAsync(TimeSpan timeout)
+    {
+        if (timeout <= TimeSpan.Zero)
+        {
+            return false;
+        }
+
+        await ((Task)next).WaitAsync(timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return next.IsCompleted;
+    }
 
     /// <summary>
     /// Waits for changes or for a report of progress, and returns the batches that have arrived as one. It throws the

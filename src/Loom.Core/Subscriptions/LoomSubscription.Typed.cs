@@ -35,8 +35,8 @@ public abstract class LoomSubscription<
 
     /// <summary>
     /// Reads from the target the <see cref="SubscriptionBatch{TKey, TValue}.Position"/> that you have stored last. Loom
-    /// calls it before each batch. It shows whether a batch was applied before a crash, and whether the target or the
-    /// store has lost writes since.
+    /// calls it before each batch, and once a minute while there is none. It shows whether a batch was applied before a
+    /// crash, and whether the target or the store has lost writes since.
     /// </summary>
     /// <returns>
     /// The position, or null if none is stored yet. A target that cannot store one returns

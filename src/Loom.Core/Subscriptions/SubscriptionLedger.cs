@@ -14,13 +14,15 @@ namespace Loom.Store.Subscriptions;
 /// saved as offered before the target gets it (<see cref="SubscriptionState"/>). The next term compares the target's
 /// position with the saved ones, and so knows whether the batch was applied, or whether a new copy is needed.
 /// </remarks>
-internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle lead)
+internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle lead, FedType own)
 {
     // A quiet subscription saves its progress if the store has moved this far. Fewer revisions may be only the saves of
     // other subscriptions, which would then keep each other writing.
     private const long NotableRevisions = 100;
     private const int MaxMarks = 1024;
-    private const int MaxErrorLength = 400;
+    private const int MaxErrorLength = 800;
+    private const string TypeChanged =
+        "The map has another version, or its class has members that the target has not got.";
 
     private static readonly TimeSpan QuietPause = TimeSpan.FromMinutes(1);
 
@@ -29,8 +31,12 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     private readonly List<(DateTimeOffset At, long Revision)> marks = [];
     private SubscriptionState state = null!;
     private SubscriptionState? saved;
+    private FedType? fed;
 
     public SubscriptionProgress Done => state.Done;
+
+    /// <summary>Whether any process has offered the target a batch of this subscription.</summary>
+    public bool HasFed => fed is not null;
 
     private DateTimeOffset Now => process.Store.Time.GetUtcNow();
 
@@ -52,11 +58,41 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             return;
         }
 
+        KeyValue? type = await process
+            .Store.GetAsync(process.Keys.Type, ReadConsistency.AtLeast(present), ct)
+            .ConfigureAwait(false);
+        if (type is not null)
+        {
+            fed = type.Value.Span.SequenceEqual(own.Write()) ? own : FedType.Read(type.Value.Span);
+        }
+
         state = saved with { MaxLag = process.Options.MaxLag };
         marks.Add((saved.BehindSince ?? saved.SavedAt, present.Number));
         if (saved.Epoch != lead.FencingToken.Epoch)
         {
             StartCopy("The cluster was restored or recovered, and may have lost changes that the target has.", present);
+        }
+    }
+
+    /// <summary>
+    /// Throws if a newer release of the application has fed the target, and may still run. If old and new processes
+    /// took turns, each turn would cost a copy. A process that runs stands again within its max restart delay. So if no
+    /// newer one has led for twice that time, the release was rolled back, and this process continues.
+    /// </summary>
+    public void GiveWayToNewerType()
+    {
+        if (fed is null || !own.IsOlderThan(fed))
+        {
+            state = state with { GivenWaySince = null };
+            return;
+        }
+
+        state = state with { GivenWaySince = state.GivenWaySince ?? Now };
+        if ((Now - state.GivenWaySince) / 2 < process.Options.MaxRestartDelay)
+        {
+            throw new SubscriptionException(
+                $"A process with a newer class or version of the map has fed the subscription {process.Keys}, so this one gives way and has delivered nothing. It takes over by itself if no such process leads for twice MaxRestartDelay, as after a rollback."
+            );
         }
     }
 
@@ -70,7 +106,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         SubscriptionProgress done = state.Offered is { } offered && offered.Position == target ? offered : Done;
         state = state with { Done = done, Offered = null };
         string? reason =
-            done is { CopyReason: not null, CopiedThrough: null } ? done.CopyReason
+            done is { CopyReason: not (null or TypeChanged), CopiedThrough: null } ? done.CopyReason
             : isKept && done.Position != target
                 ? "The target has another position than the store expects. One of them was set back to an older copy, or the target is new."
             : !isKept && process.History.HasEnded ? process.History.Reason + "."
@@ -79,6 +115,12 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         {
             state = state with { Done = done with { Position = isKept ? target : null } };
             await StartCopyAsync(reason, ct).ConfigureAwait(false);
+        }
+        else if (done is not { CopyReason: not null, CopiedThrough: null } && (fed is null || own.NeedsCopyAfter(fed)))
+        {
+            // The copy shows the revision that the target has reached, so a deployment makes it miss no change.
+            StartCopy(TypeChanged, new Revision(done.Revision));
+            LogCopy(TypeChanged);
         }
     }
 
@@ -89,24 +131,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     public async Task StartCopyAsync(string reason, CancellationToken ct)
     {
         StartCopy(reason, await process.Store.ReadBarrierAsync(ct).ConfigureAwait(false));
-        if (saved is null)
-        {
-            process.Log?.LogInformation(
-                StoreEvents.SubscriptionBegins,
-                "The subscription {Subscription} is new, and begins with a copy of revision {Revision}.",
-                process.Keys,
-                Done.Revision
-            );
-            return;
-        }
-
-        process.Log?.LogWarning(
-            StoreEvents.SubscriptionCopies,
-            "The subscription {Subscription} begins with a copy of revision {Revision}. {Reason}",
-            process.Keys,
-            Done.Revision,
-            reason
-        );
+        LogCopy(reason);
     }
 
     /// <summary>
@@ -126,8 +151,18 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     public async Task<string> OfferAsync(SubscriptionProgress next)
     {
         string position = string.Create(CultureInfo.InvariantCulture, $"{next.Revision}-{RandomId.Next():x16}");
-        state = state with { Offered = next with { Position = position } };
+        state = state with { Offered = next with { Position = position }, GivenWaySince = null };
         await SaveAsync().ConfigureAwait(false);
+        if (!ReferenceEquals(fed, own))
+        {
+            // After the state, so that a crash cannot leave a new type without its copy. Before the batch, so that no
+            // row of an older type goes unnoticed.
+            await lead
+                .Fenced.PutAsync(process.Keys.Type, own.Write(), LeaseId.None, lead.LostToken)
+                .ConfigureAwait(false);
+            fed = own;
+        }
+
         if (next.CopyReason is not null)
         {
             process.History = lead.RenewedLease.History;
@@ -173,7 +208,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         if (error is not null)
         {
             // Only Loom's own messages are stored. Those of a database may quote data, and the log has them.
-            string text = error is LoomException or WrongPositionException ? error.Message : error.GetType().Name;
+            string text = error is LoomException or SubscriptionException ? error.Message : error.GetType().Name;
             state = state with
             {
                 Error = text[..Math.Min(text.Length, MaxErrorLength)],
@@ -191,6 +226,28 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             // The stored state is still right: at worst the last batch is offered again.
             process.Store.DroppedErrors.Note(unsaved, "save the state of a subscription");
         }
+    }
+
+    private void LogCopy(string reason)
+    {
+        if (saved is null)
+        {
+            process.Log?.LogInformation(
+                StoreEvents.SubscriptionBegins,
+                "The subscription {Subscription} is new, and begins with a copy of revision {Revision}.",
+                process.Keys,
+                Done.Revision
+            );
+            return;
+        }
+
+        process.Log?.LogWarning(
+            StoreEvents.SubscriptionCopies,
+            "The subscription {Subscription} begins with a copy of revision {Revision}. {Reason}",
+            process.Keys,
+            Done.Revision,
+            reason
+        );
     }
 
     private void StartCopy(string reason, Revision at) =>

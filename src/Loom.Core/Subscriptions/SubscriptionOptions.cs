@@ -18,6 +18,20 @@ public sealed class SubscriptionOptions : LeaderServiceOptions
     public TimeSpan MaxLag { get; set; } = TimeSpan.FromHours(24);
 
     /// <summary>
+    /// Whether to deliver a record although it has members that this process's class lacks. Set it if the target needs
+    /// only some members, or if the subscription must go on after a rollback. By default the subscription waits at such
+    /// a record for a process that reads it whole. Either way, a class that gains a member starts a new copy.
+    /// </summary>
+    public bool IgnoresUnknownMembers { get; set; }
+
+    /// <summary>
+    /// Whether one of the records that swap values of a unique index is delivered as a delete and a later put, in one
+    /// batch. Set it if the target checks the same constraint after each row. The default is false, because a delete
+    /// may do more in a target, as with <c>ON DELETE CASCADE</c>.
+    /// </summary>
+    public bool SplitsSwaps { get; set; }
+
+    /// <summary>
     /// Where failed batches and new copies are logged. The default is the host's, and nowhere without a host.
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }

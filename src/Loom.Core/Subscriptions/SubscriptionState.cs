@@ -49,6 +49,9 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     /// </summary>
     public DateTimeOffset? BehindSince { get; init; }
 
+    /// <summary>Since when only processes have led whose type is older than the one that the target has got.</summary>
+    public DateTimeOffset? GivenWaySince { get; init; }
+
     /// <summary>How long the store keeps history for the subscription, from its options.</summary>
     public TimeSpan MaxLag { get; init; }
 

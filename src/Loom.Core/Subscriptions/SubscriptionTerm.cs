@@ -1,7 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Diagnostics;
-using Loom.Store.Records;
-using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Subscriptions;
 
@@ -16,32 +13,28 @@ internal sealed class SubscriptionTerm<
 >(LoomMap<TKey, TValue> map, SubscriptionProcess process, LockHandle lead)
     where TKey : notnull
 {
-    private const int CopyPageRecords = 1000;
     private const string HistoryGone =
         "The history that the subscription needs is gone. It lagged for longer than MaxLag, the quota needed the space, or a caller has compacted it.";
 
-    private readonly SubscriptionLedger ledger = new(process, lead);
-    private readonly KeyRange records = KeyText.Prefix(map.Layout.RecordPrefix);
-    private readonly TypedWatch<TKey, TValue> reader = new(
-        pair => map.Layout.ReadKey(map.Layout.IdOf(pair)),
-        pair => map.Layout.ReadValue(map.Layout.IdOf(pair), pair)
-    )
-    {
-        Skipped = (pair, error) =>
-            process.Log?.LogWarning(
-                StoreEvents.SubscriptionSkips,
-                "The subscription {Subscription} leaves out a change of revision {Revision} that it cannot read. The record was corrected since, and the target gets that correction. {Error}",
-                process.Keys,
-                pair.ModRevision,
-                error.Message
-            ),
-    };
+    /// <summary>How often a target that gets no batches is asked for its position, to notice that it was restored.</summary>
+    private static readonly TimeSpan AskInterval = TimeSpan.FromMinutes(1);
+
+    private readonly SubscriptionLedger ledger = new(
+        process,
+        lead,
+        FedType.Of(map.Layout.Version, map.Layout.Shape.Describe())
+    );
+    private readonly SubscriptionReader<TKey, TValue> reader = new(map.Layout, process);
+    private long askedAt = map.Store.Time.GetTimestamp();
 
     public async Task RunAsync(CancellationToken ct)
     {
         await ledger.LoadAsync(ct).ConfigureAwait(false);
         try
         {
+            // A class that does not fit the map must not start a copy, which may clear the target.
+            await map.Layout.Shape.CheckReadAsync(map.Store, hasRecord: false, ct).ConfigureAwait(false);
+            ledger.GiveWayToNewerType();
             await WithHandlerAsync(async handler =>
                     await ledger
                         .ReconcileAsync(await handler.GetPositionAsync(ct).ConfigureAwait(false), ct)
@@ -68,22 +61,19 @@ internal sealed class SubscriptionTerm<
     private async Task CopyPageAsync(CancellationToken ct)
     {
         SubscriptionProgress done = ledger.Done;
-        if (done.CopiedThrough is not { } last)
-        {
-            await DeliverAsync([], done with { CopiedThrough = [] }, ct).ConfigureAwait(false);
-            return;
-        }
-
-        RangeQuery query = new(last.Length == 0 ? records : Scan.Behind(records, last, isDescending: false))
-        {
-            Revision = new Revision(done.Revision),
-            Limit = CopyPageRecords,
-            SkipsCount = true,
-        };
-        RangeResult page;
+        List<LoomChange<TKey, TValue>> puts = [];
+        byte[]? last = [];
         try
         {
-            page = await Scan.StepAsync(new Reader(map.Store), query, ReadConsistency.Local, ct).ConfigureAwait(false);
+            if (done.CopiedThrough is { } after)
+            {
+                (puts, last) = await reader.ReadPageAsync(done.Revision, after, ct).ConfigureAwait(false);
+            }
+            else if (ledger.HasFed)
+            {
+                // The first batch may clear the target. Old rows are better than a copy that this process cannot finish.
+                await reader.RequireReadableAsync(done.Revision, ct).ConfigureAwait(false);
+            }
         }
         catch (LoomException error) when (error.Code == LoomErrorCode.Compacted)
         {
@@ -91,15 +81,8 @@ internal sealed class SubscriptionTerm<
             return;
         }
 
-        SubscriptionProgress next =
-            page.HasMore && page.KeyValues.Count > 0
-                ? done with
-                {
-                    CopiedThrough = page.KeyValues[^1].Key.ToArray(),
-                }
-                : new(done.Revision, null);
-        IEnumerable<WatchEvent> puts = page.KeyValues.Select(pair => new WatchEvent(WatchEventKind.Put, pair));
-        await DeliverAsync(await ReadAsync(puts, ct).ConfigureAwait(false), next, ct).ConfigureAwait(false);
+        SubscriptionProgress next = last is null ? new(done.Revision, null) : done with { CopiedThrough = last };
+        await DeliverAsync(puts, next, ct).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -108,7 +91,7 @@ internal sealed class SubscriptionTerm<
     /// </summary>
     private async Task FollowAsync(CancellationToken ct)
     {
-        ChangeFeed feed = new(map.Store, records, new Revision(ledger.Done.Revision).Next, ct);
+        ChangeFeed feed = new(map.Store, reader.Records, new Revision(ledger.Done.Revision).Next, ct);
         await using (feed.ConfigureAwait(false))
         {
             while (await TakeAsync(feed, ct).ConfigureAwait(false) is { } batch)
@@ -118,16 +101,7 @@ internal sealed class SubscriptionTerm<
                     ledger.FallBehind(oldest.KeyValue.ModRevision);
                 }
 
-                List<LoomChange<TKey, TValue>> changes = await ReadAsync(batch.Events, ct).ConfigureAwait(false);
-                if (changes.Count > 0)
-                {
-                    await DeliverAsync(changes, new(batch.Revision.Number, null), ct).ConfigureAwait(false);
-                }
-                else
-                {
-                    ledger.Pass(batch.Revision);
-                }
-
+                await DeliverChangesAsync(batch, ct).ConfigureAwait(false);
                 if (!feed.IsReady)
                 {
                     await ledger.RestAsync().ConfigureAwait(false);
@@ -143,6 +117,11 @@ internal sealed class SubscriptionTerm<
     private async Task<WatchBatch?> TakeAsync(ChangeFeed feed, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
+        while (!await feed.WaitAsync(AskInterval - map.Store.Time.GetElapsedTime(askedAt)).ConfigureAwait(false))
+        {
+            await WithHandlerAsync(handler => RequirePositionAsync(handler, ct)).ConfigureAwait(false);
+        }
+
         try
         {
             return await feed.TakeAsync().ConfigureAwait(false);
@@ -156,18 +135,30 @@ internal sealed class SubscriptionTerm<
         }
     }
 
-    private async Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, CancellationToken ct)
+    private async Task DeliverChangesAsync(WatchBatch batch, CancellationToken ct)
     {
-        List<LoomChange<TKey, TValue>> changes = [];
-        foreach (WatchEvent one in events)
+        (IReadOnlyList<WatchEvent> events, bool hasSwap) = await UniqueOrder
+            .ApplyAsync(process, batch.Events, ct)
+            .ConfigureAwait(false);
+        List<LoomChange<TKey, TValue>> changes = await reader.ReadAsync(events, ct).ConfigureAwait(false);
+        if (changes.Count == 0)
         {
-            if (await reader.ChangeOfAsync(map.Store, one, ct).ConfigureAwait(false) is { } change)
-            {
-                changes.Add(change);
-            }
+            ledger.Pass(batch.Revision);
+            return;
         }
 
-        return changes;
+        try
+        {
+            await DeliverAsync(changes, new(batch.Revision.Number, null), ct).ConfigureAwait(false);
+        }
+        catch (Exception error)
+            when (hasSwap && error is not (LoomException or SubscriptionException or OperationCanceledException))
+        {
+            throw new SubscriptionException(
+                $"The target has failed with {error.GetType().Name} at a batch in which records swap the values of a unique index. The batch is retried. If the target has the same constraint, let it check that at the commit (DEFERRABLE INITIALLY DEFERRED), or set SubscriptionOptions.SplitsSwaps.",
+                error
+            );
+        }
     }
 
     /// <summary>
@@ -182,12 +173,7 @@ internal sealed class SubscriptionTerm<
         WithHandlerAsync(async handler =>
         {
             SubscriptionProgress done = ledger.Done;
-            string? target = await handler.GetPositionAsync(ct).ConfigureAwait(false);
-            if (target != LoomSubscription.PositionNotKept && target != done.Position)
-            {
-                throw WrongPosition(target, done.Position);
-            }
-
+            await RequirePositionAsync(handler, ct).ConfigureAwait(false);
             SubscriptionBatch<TKey, TValue> batch = new()
             {
                 Changes = changes,
@@ -204,10 +190,20 @@ internal sealed class SubscriptionTerm<
             ledger.Confirm();
         });
 
+    private async Task RequirePositionAsync(LoomSubscription<TKey, TValue> handler, CancellationToken ct)
+    {
+        string? target = await handler.GetPositionAsync(ct).ConfigureAwait(false);
+        askedAt = map.Store.Time.GetTimestamp();
+        if (target != LoomSubscription.PositionNotKept && target != ledger.Done.Position)
+        {
+            throw WrongPosition(target, ledger.Done.Position);
+        }
+    }
+
     private Task WithHandlerAsync(Func<LoomSubscription<TKey, TValue>, Task> use) =>
         process.WithHandler(handler => use((LoomSubscription<TKey, TValue>)handler));
 
-    private WrongPositionException WrongPosition(string? target, string? expected) =>
+    private SubscriptionException WrongPosition(string? target, string? expected) =>
         new(
             $"The target of the subscription {process.Keys} has the position '{target}', and its last batch had '{expected}'. No further batch was delivered, and a new copy follows. If this repeats, let BeginCopyAsync and HandleAsync store batch.Position, and let GetPositionAsync return it."
         );

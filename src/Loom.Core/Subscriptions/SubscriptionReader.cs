@@ -1,0 +1,94 @@
+using Loom.Store.Diagnostics;
+using Loom.Store.Records;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Subscriptions;
+
+/// <summary>Reads the records of a map for a subscription, and refuses one that this process cannot read whole.</summary>
+internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> layout, SubscriptionProcess process)
+{
+    private const int CopyPageRecords = 1000;
+
+    private readonly TypedWatch<TKey, TValue> typed = new(
+        pair => layout.ReadKey(layout.IdOf(pair)),
+        pair => layout.ReadValue(layout.IdOf(pair), pair)
+    )
+    {
+        Shape = layout.Shape,
+        Skipped = (pair, error) =>
+            process.Log?.LogWarning(
+                StoreEvents.SubscriptionSkips,
+                "The subscription {Subscription} leaves out a change of revision {Revision} that it cannot read. The record was corrected since, and the target gets that correction. {Error}",
+                process.Keys,
+                pair.ModRevision,
+                error.Message
+            ),
+    };
+
+    public KeyRange Records { get; } = KeyText.Prefix(layout.RecordPrefix);
+
+    /// <summary>Reads a page of a copy. <c>Last</c> is the key after which the next page starts, or null at the end.</summary>
+    /// <param name="revision">The revision that is copied.</param>
+    /// <param name="after">The last key of the page before, or no bytes.</param>
+    /// <param name="ct">Stops the waiting.</param>
+    public async Task<(List<LoomChange<TKey, TValue>> Puts, byte[]? Last)> ReadPageAsync(
+        long revision,
+        byte[] after,
+        CancellationToken ct
+    )
+    {
+        RangeQuery query = new(after.Length == 0 ? Records : Scan.Behind(Records, after, isDescending: false))
+        {
+            Revision = new Revision(revision),
+            Limit = CopyPageRecords,
+            SkipsCount = true,
+        };
+        RangeResult page = await Scan.StepAsync(new Reader(process.Store), query, ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        IEnumerable<WatchEvent> puts = page.KeyValues.Select(pair => new WatchEvent(WatchEventKind.Put, pair));
+        byte[]? last = page.HasMore && page.KeyValues.Count > 0 ? page.KeyValues[^1].Key.ToArray() : null;
+        return (await ReadAsync(puts, ct).ConfigureAwait(false), last);
+    }
+
+    /// <summary>Throws the error at which a copy of this revision would stop, if there is one.</summary>
+    public async Task RequireReadableAsync(long revision, CancellationToken ct)
+    {
+        byte[]? last = [];
+        while (last is not null)
+        {
+            ct.ThrowIfCancellationRequested();
+            (_, last) = await ReadPageAsync(revision, last, ct).ConfigureAwait(false);
+        }
+    }
+
+    public async Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, CancellationToken ct)
+    {
+        List<LoomChange<TKey, TValue>> changes = [];
+        foreach (WatchEvent one in events)
+        {
+            if (await typed.ChangeOfAsync(process.Store, one, ct).ConfigureAwait(false) is { } change)
+            {
+                RequireWhole(one);
+                changes.Add(change);
+            }
+        }
+
+        return changes;
+    }
+
+    /// <summary>Refuses a put with an unknown member, even if the record has changed since: a newer process can deliver both.</summary>
+    private void RequireWhole(WatchEvent change)
+    {
+        if (
+            change.Kind == WatchEventKind.Put
+            && !process.Options.IgnoresUnknownMembers
+            && layout.FirstUnknown(change.KeyValue) is { } member
+        )
+        {
+            throw new LoomException(
+                LoomErrorCode.OutdatedMap,
+                $"A record has the member {KeyText.Show(member)}, which {typeof(TValue).Name} of this process lacks, so the subscription waits for a process that has it. If none will come, as after a rollback, or if the target needs only some members, set SubscriptionOptions.IgnoresUnknownMembers. If the member is gone for good, name it in [LoomRemoved] on its class. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(change.KeyValue))}, and was not delivered."
+            );
+        }
+    }
+}
