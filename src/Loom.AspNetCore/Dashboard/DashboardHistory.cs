@@ -45,6 +45,12 @@ internal static class DashboardHistory
             at = deleted - 1;
         }
 
+        foreach (JsonNode row in rows)
+        {
+            DateTimeOffset? time = await call.Store.TimeOfAsync(new Revision((long)row["revision"]!), call.Token);
+            row["time"] = time?.ToUnixTimeMilliseconds();
+        }
+
         return new JsonObject
         {
             ["rows"] = DashboardCall.List(rows),

@@ -16,12 +16,21 @@ internal static class DashboardIndexes
         StoredIndex[] indexes = MapSearch.OfRecord(call.Bytes("prefix")) is { } map
             ? StoredIndex.ReadAll(call.Store.Range(StoredIndex.Query(map.Records)))
             : [];
+        return new() { ["rows"] = Rows(indexes) };
+    }
+
+    /// <summary>Describes the indexes of one map. Those that share a name, as during a deployment, go by their ids.</summary>
+    public static JsonArray Rows(IReadOnlyList<StoredIndex> indexes)
+    {
         IEnumerable<JsonObject> rows = indexes.Select(index => new JsonObject
         {
             ["id"] = index.Id,
             ["name"] = indexes.Count(other => other.Name == index.Name) > 1 ? index.Id : index.Name,
+            ["state"] = MapState.StateOf(index),
+            ["holds"] = index.Definition.ToString(),
+            ["problem"] = index.Problem,
         });
-        return new() { ["rows"] = DashboardCall.List(rows) };
+        return DashboardCall.List(rows);
     }
 
     /// <summary>Returns one page of the records that have <c>value</c> in <c>index</c>. The page starts at <c>from</c>.</summary>

@@ -172,7 +172,7 @@ internal sealed class DashboardLists(ILoomReplica store)
     /// <summary>
     /// Returns whether the caller may read a range. It uses the store's own permission check, and reads no key.
     /// </summary>
-    private static async ValueTask<bool> MayReadAsync(DashboardCall call, KeyRange range)
+    public static async ValueTask<bool> MayReadAsync(DashboardCall call, KeyRange range)
     {
         LoomWatchStream validator = call.Store.OpenWatches();
         await using (validator)

@@ -33,6 +33,7 @@ internal sealed class LoomDashboard
     private readonly DashboardStream stream;
     private readonly DashboardLogin login;
     private readonly DashboardLists lists;
+    private readonly DashboardMaps maps;
     private readonly DashboardActions actions;
     private readonly DashboardCharts charts;
     private readonly DashboardDoctor doctor;
@@ -57,6 +58,7 @@ internal sealed class LoomDashboard
         doctor = new DashboardDoctor(store, stopping);
         login = new DashboardLogin(services.GetRequiredService<Logins>());
         lists = new DashboardLists(store);
+        maps = new DashboardMaps(store);
         actions = new DashboardActions(store, log);
     }
 
@@ -186,6 +188,8 @@ internal sealed class LoomDashboard
             "settings" => DashboardActions.Settings(call),
             "keys" => DashboardKeys.List(call),
             "value" => DashboardKeys.Value(call),
+            "maps" => await maps.ListAsync(call),
+            "map" => await maps.ReadAsync(call),
             "indexes" => DashboardIndexes.List(call),
             "find" => await DashboardIndexes.FindAsync(call),
             "history" => await DashboardHistory.ReadAsync(call),

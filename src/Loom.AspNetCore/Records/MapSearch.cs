@@ -5,7 +5,7 @@ using Loom.Store.Records;
 namespace Loom.AspNetCore.Records;
 
 /// <summary>
-/// Finds the maps of a store. The catalog has only those with indexes, because any other writes nothing but its records.
+/// Finds the maps of a store. The catalog has only those with a shape or an index, and any other has only its records.
 /// So the search walks the keys without their values, and jumps over the rest of each map that it meets.
 /// </summary>
 internal static class MapSearch
@@ -20,27 +20,39 @@ internal static class MapSearch
         MapKeys.PartOf(key.Span, out int length) == MapPart.Record && IsMap(key[..length]) ? new(key[..length]) : null;
 
     /// <summary>
-    /// Returns the names of the maps that have a record or an index, in order.
+    /// Returns the names of the maps that have a record, a shape or an index, in order, and whether it has walked all keys.
     /// </summary>
     /// <param name="store">The store, which is read locally.</param>
     /// <param name="range">The keys to search.</param>
+    /// <param name="maxPages">The max number of reads for the walk.</param>
     /// <param name="token">Stops the search.</param>
-    public static async Task<List<string>> FindAsync(ILoomStore store, KeyRange range, CancellationToken token)
+    public static async Task<(List<string> Names, bool IsComplete)> FindAsync(
+        ILoomStore store,
+        KeyRange range,
+        int maxPages,
+        CancellationToken token
+    )
     {
         RangeResult indexes = await store.RangeAsync(StoredIndex.Query(range), ReadConsistency.Local, token);
-        SortedSet<string> names = new(indexes.KeyValues.Select(pair => KeyText.Of(pair.Key)), StringComparer.Ordinal);
-        while (true)
+        RangeResult shapes = await store.RangeAsync(StoredShape.Query(range), ReadConsistency.Local, token);
+        SortedSet<string> names = new(
+            indexes.KeyValues.Concat(shapes.KeyValues).Select(pair => KeyText.Of(pair.Key)),
+            StringComparer.Ordinal
+        );
+        for (int pages = 0; pages < maxPages; pages++)
         {
             RangeQuery query = new(range) { KeysOnly = true, Limit = PageKeys };
             RangeResult page = await Scan.StepAsync(new Reader(store), query, ReadConsistency.Local, token);
             names.UnionWith(page.KeyValues.Select(pair => NameOf(pair.Key)).OfType<string>());
             if (!page.HasMore)
             {
-                return [.. names];
+                return ([.. names], true);
             }
 
             range = range with { Start = Behind(page.KeyValues[^1].Key) };
         }
+
+        return ([.. names], false);
     }
 
     /// <summary>

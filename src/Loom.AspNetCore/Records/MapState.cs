@@ -7,8 +7,30 @@ namespace Loom.AspNetCore.Records;
 /// <param name="Revision">The revision that was read.</param>
 /// <param name="Records">How many records the map has.</param>
 /// <param name="Indexes">The map's indexes, in the order of their names.</param>
-internal sealed record MapState(MapKeys Keys, Revision Revision, long Records, IReadOnlyList<StoredIndex> Indexes)
+/// <param name="Shape">The map's stored shape, or no bytes if it has none.</param>
+internal sealed record MapState(
+    MapKeys Keys,
+    Revision Revision,
+    long Records,
+    IReadOnlyList<StoredIndex> Indexes,
+    ReadOnlyMemory<byte> Shape
+)
 {
+    public bool Exists => Records > 0 || Indexes.Count > 0 || !Shape.IsEmpty;
+
+    /// <summary>Returns the state of an index in a few words, such as <c>not built</c>.</summary>
+    public static string StateOf(StoredIndex index)
+    {
+        string state = index switch
+        {
+            { IsBuilt: false, Problem: not null } => "build failed",
+            { IsBuilt: false } => "not built",
+            { Problem: not null } or { UnknownRecords: > 0 } => "queries fail",
+            _ => "built",
+        };
+        return index.Duplicates == 0 ? state : state + "; has duplicates";
+    }
+
     public static async Task<MapState> ReadAsync(
         ILoomStore store,
         MapKeys keys,
@@ -16,8 +38,14 @@ internal sealed record MapState(MapKeys Keys, Revision Revision, long Records, I
         CancellationToken token
     )
     {
-        RangeQuery[] queries = [StoredIndex.Query(keys.Records), new(keys.Records) { CountOnly = true }];
+        RangeQuery[] queries =
+        [
+            StoredIndex.Query(keys.Records),
+            new(keys.Records) { CountOnly = true },
+            StoredShape.Query(keys.Records),
+        ];
         RangeResult[] read = await RangeBatch.ReadAsync(store, queries, consistency, token);
-        return new(keys, read[0].Revision, read[1].TotalCount, StoredIndex.ReadAll(read[0]));
+        ReadOnlyMemory<byte> shape = read[2].KeyValues is [var only] ? only.Value : default;
+        return new(keys, read[0].Revision, read[1].TotalCount, StoredIndex.ReadAll(read[0]), shape);
     }
 }

@@ -198,7 +198,11 @@ internal sealed class MapCommandTests : WithMaps
         CommandRun deleted = await LoomAsync("del customers/ --prefix");
         Assert.That(await OutputAsync("list"), Is.EqualTo("customers\t0\temail (built)\n"));
 
-        await LoomAsync(deleted.Error.Split("as in: loom ")[1].Split('\n')[0]);
+        foreach (string advice in deleted.Error.Split("as in: loom ")[1..])
+        {
+            await LoomAsync(advice.Split('\n')[0]);
+        }
+
         Assert.That(await OutputAsync("list"), Is.Empty);
     }
 

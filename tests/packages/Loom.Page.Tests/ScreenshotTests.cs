@@ -93,6 +93,19 @@ internal sealed class ScreenshotTests : BrowserTest
         await ShootAsync("page-timeline");
     }
 
+    [Test]
+    [Explicit("writes the pictures in docs/images")]
+    public async Task A_map_is_photographed()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await Shop.AddAsync(fleet.Store("east1"), "customers");
+        await Tab.SetViewportSizeAsync(1280, 1040);
+        await Tab.GotoAsync(fleet.Url("east1") + "#/maps");
+        await Link("customers").ClickAsync();
+        await Expect(Group("Shape")).ToBeVisibleAsync();
+        await ShootAsync("page-map");
+    }
+
     private Task<byte[]> ShootAsync(string name) =>
         Tab.ScreenshotAsync(
             new()

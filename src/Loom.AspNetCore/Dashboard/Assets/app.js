@@ -14,6 +14,8 @@ const FILES = new Map([
   ["settings", "settings"],
   ["keys", "keys"],
   ["key", "key"],
+  ["maps", "maps"],
+  ["map", "maps"],
   ["jobs", "jobs"],
   ["job", "job"],
   ["locks", "lists"],
@@ -81,8 +83,9 @@ async function open(moveFocus) {
     head: () => note("bad", "This view could not be fetched. Reload the page."),
   });
   shown = { view: (module?.[name] ?? missing)(Object.fromEntries(new URLSearchParams(query)), draw) };
+  const section = { overview: "", key: "keys", map: "maps", job: "jobs" }[name] ?? name;
   for (const link of document.querySelectorAll("nav a")) {
-    link.ariaCurrent = link.hash === `#/${{ overview: "", key: "keys", job: "jobs" }[name] ?? name}` ? "page" : null;
+    link.ariaCurrent = link.hash === `#/${section}` ? "page" : null;
   }
   element("view").replaceChildren();
   draw();

@@ -11,6 +11,9 @@ const escaped = (bytes) => Array.from(bytes, (byte) => `\\x${hex(byte)}`).join("
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const escapeLetter = (letter) => escaped(new TextEncoder().encode(letter));
 
+/** Text that another user has chosen, with its invisible letters as escapes. */
+export const visible = (text) => text.replace(UNSEEN, escapeLetter);
+
 /** Null: the bytes are not UTF-8. isCut: their last letter may be incomplete. */
 export function decode(bytes, isCut = false) {
   try {

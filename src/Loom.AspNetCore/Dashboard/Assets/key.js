@@ -1,8 +1,8 @@
 // One key: its versions, the value of one, and the difference to another.
 import { h, card, table, heading, route, badge, note } from "./dom.js";
-import { count, size } from "./format.js";
+import { count, size, moment } from "./format.js";
 import { call } from "./api.js";
-import { fromBase64, nameOf, preview, linesOf } from "./bytes.js";
+import { fromBase64, toBase64, nameOf, preview, linesOf, visible } from "./bytes.js";
 import { crumbs } from "./keys.js";
 import { diff } from "./diff.js";
 
@@ -44,6 +44,7 @@ export function key(parameters) {
       return h("span.links", show, revision === before?.revision ? badge("plain", "compared") : compare);
     };
     const columns = [
+      ["Time", (row) => moment(row.time)],
       ["Revision", (row) => count(row.revision), "number"],
       ["Value", (row) => (row.deleted ? badge("bad", "deleted") : h("span.code", preview(row))), "clip"],
       ["Choose", choice],
@@ -70,7 +71,9 @@ export function key(parameters) {
       record &&
         note(
           "plain",
-          `Record ${record.key} of the map ${record.map}, with version ${record.version} of its type. To correct it, run: loom map put`,
+          `Record ${record.key} of the map `,
+          h("a", { href: route("map", { name: toBase64(new TextEncoder().encode(record.map)) }) }, visible(record.map)),
+          `, with version ${record.version} of its type. To correct it, run: loom map put`,
         ),
       cut &&
         note(

@@ -34,18 +34,7 @@ export function keys({ prefix = "", end, from, index, value }) {
         ),
       ),
       crumbs(prefix),
-      indexes.length > 0 &&
-        form(
-          "form.search.filters",
-          (fields) => (location.hash = route("keys", { prefix, ...fields })),
-          select(
-            "Index",
-            "index",
-            indexes.map(({ id, name }) => [id, name, id === index]),
-          ),
-          field("Indexed value", { name: "value", value }),
-          h("button", "Find"),
-        ),
+      indexSearch(prefix, indexes, index, value),
     ],
     help: () =>
       grants?.rows.length > 0 &&
@@ -74,6 +63,22 @@ export function keys({ prefix = "", end, from, index, value }) {
         ),
       ),
   };
+}
+
+/** The form that finds the records under a prefix by one of their map's indexes. */
+export function indexSearch(prefix, indexes, index, value) {
+  if (!indexes.length) return null;
+  return form(
+    "form.search.filters",
+    (fields) => (location.hash = route("keys", { prefix, ...fields })),
+    select(
+      "Index",
+      "index",
+      indexes.map(({ id, name }) => [id, name, id === index]),
+    ),
+    field("Indexed value", { name: "value", value }),
+    h("button", "Find"),
+  );
 }
 
 /** The indexes of the map whose records the prefix shows. A user who may read only some of those gets none. */

@@ -120,7 +120,7 @@ internal static class KvCommands
 
             if (!delete.Range.IsSingle)
             {
-                await RangeDelete.NoteKeptIndexesAsync(session, delete.Range);
+                await RangeDelete.NoteKeptCatalogAsync(session, delete.Range);
             }
 
             if (response.DeletedCount > 1)

@@ -10,27 +10,21 @@ internal static class RangeDelete
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Tells the operator that the maps of a deleted range keep their indexes, which still check each new record.</summary>
-    public static async Task NoteKeptIndexesAsync(CommandSession session, KeyRange deleted)
+    /// <summary>Tells the operator that the maps of a deleted range keep their indexes and shapes, which still check new records.</summary>
+    public static async Task NoteKeptCatalogAsync(CommandSession session, KeyRange deleted)
     {
-        RangeResult kept;
-        try
+        if (await TryReadFirstAsync(session, StoredIndex.Query(deleted)) is { } index)
         {
-            kept = await session.Client.ReadAsync(store =>
-                store.RangeAsync(StoredIndex.Query(deleted), ReadConsistency.Local, session.CancellationToken).AsTask()
-            );
-        }
-        catch (CommandException)
-        {
-            // The delete is applied. It must not look failed because this user may not read, or the member has just gone.
-            return;
-        }
-
-        if (kept.KeyValues is [KeyValue first, ..])
-        {
-            string words = $"{ShellWord.Of(KeyText.Of(first.Key))} {ShellWord.Of(StoredIndex.Read(first).Id)}";
+            string words = $"{ShellWord.Of(KeyText.Of(index.Key))} {ShellWord.Of(StoredIndex.Read(index).Id)}";
             session.Note(
                 $"note: the indexes of an emptied map stay defined, and loom map list shows them. To remove the map for good, drop each, as in: loom map drop-index {words}"
+            );
+        }
+
+        if (await TryReadFirstAsync(session, StoredShape.Query(deleted)) is { } shape)
+        {
+            session.Note(
+                $"note: an emptied map keeps its shape, and refuses classes that do not fit it. If its records will not come back, drop that, as in: loom map drop-shape {ShellWord.Of(KeyText.Of(shape.Key))}"
             );
         }
     }
@@ -76,6 +70,22 @@ internal static class RangeDelete
                 session.Note($"deleted {soFar} keys so far");
                 sinceReport.Restart();
             }
+        }
+    }
+
+    private static async Task<KeyValue?> TryReadFirstAsync(CommandSession session, RangeQuery query)
+    {
+        try
+        {
+            RangeResult read = await session.Client.ReadAsync(store =>
+                store.RangeAsync(query, ReadConsistency.Local, session.CancellationToken).AsTask()
+            );
+            return read.KeyValues is [var first, ..] ? first : null;
+        }
+        catch (CommandException)
+        {
+            // The delete is applied. It must not look failed because this user may not read, or the member has just gone.
+            return null;
         }
     }
 }

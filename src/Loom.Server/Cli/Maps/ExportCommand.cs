@@ -1,6 +1,8 @@
 using System.CommandLine;
+using System.Text;
 using Loom.AspNetCore.Records;
 using Loom.Server.Errors;
+using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 
@@ -18,12 +20,27 @@ internal static class ExportCommand
             }
         );
 
+    private static RawJson? ShapeOf(CommandSession session, MapState state)
+    {
+        if (MapShape.Read(state.Shape.Span) is { } shape)
+        {
+            return new(Encoding.UTF8.GetString(shape.Write()));
+        }
+
+        if (!state.Shape.IsEmpty)
+        {
+            session.Note("note: the shape of the map cannot be read, so the export has none");
+        }
+
+        return null;
+    }
+
     private static async Task<int> WriteAsync(MapSession map, ILoomStore store, MapState state)
     {
         CommandSession session = map.Session;
         RecordPrinter printer = new(map, store);
         long count = 0;
-        session.Data.Json(new ExportStartOutput(map.Name, state.Revision.Number));
+        session.Data.Json(new ExportStartOutput(map.Name, state.Revision.Number, ShapeOf(session, state)));
         await foreach (KeyValue record in map.ScanAsync(store, map.Keys.Records, state.Revision))
         {
             if (session.Context.IsOutputClosed())

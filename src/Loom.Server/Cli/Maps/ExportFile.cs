@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Records;
+using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 
@@ -16,10 +17,11 @@ internal sealed record ExportedRecord(byte[] Id, int Version, byte[] Value, Date
 internal static class ExportFile
 {
     /// <summary>
-    /// Returns the records in a file of <c>loom map export</c>. It reads the file from its start, one line at a time.
+    /// Returns the records in a file of <c>loom map export</c>. It reads the file from its start, one line at a time,
+    /// and passes each shape in it to <paramref name="onShape"/>.
     /// </summary>
     /// <exception cref="CommandException">A line is broken, or the file is not whole.</exception>
-    public static IEnumerable<ExportedRecord> Read(Stream file, string path)
+    public static IEnumerable<ExportedRecord> Read(Stream file, string path, Action<MapShape>? onShape = null)
     {
         file.Position = 0;
         using StreamReader reader = new(file, new UTF8Encoding(true, throwOnInvalidBytes: true), leaveOpen: true);
@@ -30,6 +32,11 @@ internal static class ExportFile
         {
             hasStart |= line.IsStart;
             announced = line.Count ?? announced;
+            if (line.Shape is not null)
+            {
+                onShape?.Invoke(line.Shape);
+            }
+
             if (line.Record is not null)
             {
                 count++;
@@ -77,7 +84,10 @@ internal static class ExportFile
 
         if (Property(line, "export_of") is not null)
         {
-            return new Line(IsStart: true);
+            MapShape? shape = Property(line, "shape") is { } json
+                ? MapShape.Read(JsonMarshal.GetRawUtf8Value(json)) ?? throw new FormatException("its shape is broken")
+                : null;
+            return new Line(IsStart: true, Shape: shape);
         }
 
         if (Property(line, "exported_records") is { } count)
@@ -109,5 +119,10 @@ internal static class ExportFile
     private static JsonElement? Property(JsonElement line, string name) =>
         line.TryGetProperty(name, out JsonElement value) ? value : null;
 
-    private sealed record Line(ExportedRecord? Record = null, bool IsStart = false, long? Count = null);
+    private sealed record Line(
+        ExportedRecord? Record = null,
+        bool IsStart = false,
+        long? Count = null,
+        MapShape? Shape = null
+    );
 }

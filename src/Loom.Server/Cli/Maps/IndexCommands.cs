@@ -31,7 +31,7 @@ internal static class IndexCommands
                     [
                         DataWriter.Printable(map.Keys.Name),
                         map.Records.ToString(CultureInfo.InvariantCulture),
-                        string.Join(", ", map.Indexes.Select(index => $"{index.Name} ({StateOf(index)})")),
+                        string.Join(", ", map.Indexes.Select(index => $"{index.Name} ({MapState.StateOf(index)})")),
                     ]
             );
             if (maps.Count == 0)
@@ -94,7 +94,8 @@ internal static class IndexCommands
     {
         await store.ReadBarrierAsync(token);
         List<MapState> maps = [];
-        foreach (string name in await MapSearch.FindAsync(store, range, token))
+        (List<string> names, _) = await MapSearch.FindAsync(store, range, maxPages: int.MaxValue, token);
+        foreach (string name in names)
         {
             maps.Add(await MapState.ReadAsync(store, new MapKeys(name), ReadConsistency.Local, token));
         }
@@ -119,24 +120,12 @@ internal static class IndexCommands
         };
     }
 
-    private static string StateOf(StoredIndex index)
-    {
-        string state = index switch
-        {
-            { IsBuilt: false, Problem: not null } => "build failed",
-            { IsBuilt: false } => "not built",
-            { Problem: not null } or { UnknownRecords: > 0 } => "queries fail",
-            _ => "built",
-        };
-        return index.Duplicates == 0 ? state : state + "; has duplicates";
-    }
-
     private static void WriteFacts(DataWriter data, StoredIndex index, IndexOutput found)
     {
         data.Fact("index", index.Name);
         data.Fact("id", index.Id);
         data.Fact("holds", OneLine(index.Definition.ToString()));
-        data.Fact("state", StateOf(index));
+        data.Fact("state", MapState.StateOf(index));
         foreach ((string name, string? text) in new[] { ("problem", found.Problem), ("duplicates", found.Duplicates) })
         {
             foreach (string line in text?.Split('\n') ?? [])

@@ -23,6 +23,8 @@ internal static class MapCommands
             RecordImport.Create(common),
             IndexCommands.Show(common),
             IndexCommands.Drop(common),
+            ShapeCommands.Show(common),
+            ShapeCommands.Drop(common),
         };
 
     /// <summary>Gives a command the name of a map as its first argument, and an action on that map.</summary>
@@ -35,13 +37,14 @@ internal static class MapCommands
         Argument<string> map = new("map") { Description = "the map's name" };
         command.Arguments.Insert(0, map);
         return common.SetAction(command, (parsed, session) =>
-        {
-            string name = parsed.GetRequiredValue(map);
-            return MapKeys.IsName(Encoding.UTF8.GetBytes(name))
-                ? action(parsed, new MapSession(session, name))
-                : throw CommandException.Usage($"'{name}' is not a map's name", "loom map list shows the maps");
-        });
+            action(parsed, Open(session, parsed.GetRequiredValue(map)))
+        );
     }
+
+    public static MapSession Open(CommandSession session, string name) =>
+        MapKeys.IsName(Encoding.UTF8.GetBytes(name))
+            ? new(session, name)
+            : throw CommandException.Usage($"'{name}' is not a map's name", "loom map list shows the maps");
 
     public static Argument<string> KeyArgument(this Command command) =>
         command.Argument<string>("key", "the record's key, such as 42, or acme,42 for a tuple");

@@ -23,11 +23,11 @@ internal sealed class MapSession(CommandSession session, string name)
         session.Client.ReadAsync(store => MapState.ReadAsync(store, Keys, ReadConsistency.Linearizable, Token));
 
     /// <summary>
-    /// Reads the map's state as <see cref="ReadStateAsync"/> does, but throws if the map has neither records nor
-    /// indexes. A mistyped name must not look like an empty map.
+    /// Reads the map's state as <see cref="ReadStateAsync"/> does, but throws if the map has no records, indexes
+    /// or shape. A mistyped name must not look like an empty map.
     /// </summary>
     public async Task<MapState> RequireStateAsync() =>
-        await ReadStateAsync() is var state and not { Records: 0, Indexes: [] }
+        await ReadStateAsync() is { Exists: true } state
             ? state
             : throw new CommandException(
                 ExitCode.NotFound,
@@ -110,6 +110,28 @@ internal sealed class MapSession(CommandSession session, string name)
         );
         string key = KeyOf(record.Key);
         return result.Succeeded ? result.Revision : throw Changed(key, revision);
+    }
+
+    /// <summary>Replaces the shape that the command has read, or drops it if <paramref name="next"/> is empty.</summary>
+    public async Task<Revision> ReplaceShapeAsync(
+        ReadOnlyMemory<byte> old,
+        ReadOnlyMemory<byte> next,
+        bool onlyIfEmpty = false
+    )
+    {
+        Compare[] conditions = onlyIfEmpty ? [new(Keys.Records, CompareTarget.Count, CompareOperator.Equal)] : [];
+        Transaction replace = StoredShape.Replace(Keys, old, next) with { Compares = conditions };
+        await session.Client.WriteAsync(store => store.TransactAsync(replace, null, Token));
+
+        // The store does not report that another writer came first, so only a read tells.
+        MapState now = await ReadStateAsync();
+        return now.Shape.Span.SequenceEqual(next.Span)
+            ? now.Revision
+            : throw new CommandException(
+                ExitCode.CompareFailed,
+                $"an application has written the map {name} meanwhile, so its shape is not the intended one; this command has changed no record",
+                "run the command again"
+            );
     }
 
     public CommandException Changed(string key, long revision) =>

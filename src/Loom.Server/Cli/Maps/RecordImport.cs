@@ -3,6 +3,7 @@ using Loom.AspNetCore.Records;
 using Loom.Server.Errors;
 using Loom.Store.Model;
 using Loom.Store.Records;
+using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 
@@ -54,7 +55,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     /// Checks a whole file of <c>loom map export</c> before anything is imported. Returns how many records it has, and
     /// whether one has a version above 1.
     /// </summary>
-    private static (long Total, bool HasVersions) Check(FileStream file, string path)
+    private static (long Total, bool HasVersions) Check(FileStream file, string path, Action<MapShape> onShape)
     {
         if (!file.CanSeek)
         {
@@ -67,7 +68,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         try
         {
             return ExportFile
-                .Read(file, path)
+                .Read(file, path, onShape)
                 .Aggregate((Total: 0L, HasVersions: false), (seen, record) =>
                     (seen.Total + 1, seen.HasVersions || record.Version > 1)
                 );
@@ -108,7 +109,9 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     private async Task<int> RunAsync(string path)
     {
         await using FileStream file = File.OpenRead(path);
-        (long total, bool hasVersions) = Check(file, path);
+        MapShape? exported = null;
+        (long total, bool hasVersions) = Check(file, path, shape => exported = shape);
+        await ShapeImport.RunAsync(map, exported);
         try
         {
             if (hasVersions)

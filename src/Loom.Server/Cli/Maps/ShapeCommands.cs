@@ -1,0 +1,111 @@
+using System.CommandLine;
+using System.Text;
+using Loom.AspNetCore.Records;
+using Loom.Platform;
+using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
+using Loom.Store.Model;
+using Loom.Store.Records;
+using Loom.Store.Shapes;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary>Defines <c>loom map shapes</c> and <c>loom map drop-shape</c>.</summary>
+internal static class ShapeCommands
+{
+    public static Command Show(CommandLineOptions common)
+    {
+        Command command = new("shapes", "Show the members that maps store; with -o json, as a file for the test store");
+        Argument<string?> only = command.Optional<string?>("map", "only this map");
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            string? name = parsed.GetValue(only);
+            KeyRange range = name is null ? KeyRange.Prefix("") : MapCommands.Open(session, name).Keys.Records;
+            RangeResult read = await session.Client.ReadAsync(store =>
+                store
+                    .RangeAsync(StoredShape.Query(range), ReadConsistency.Linearizable, session.CancellationToken)
+                    .AsTask()
+            );
+            Write(session.Data, read.KeyValues.Count > 0 ? read.KeyValues : throw NoShape(name));
+            return ExitCode.Ok;
+        });
+    }
+
+    public static Command Drop(CommandLineOptions common)
+    {
+        Command command = new("drop-shape", "Forget which members a map stores, as after its deletion; records stay");
+        Option<bool> yes = command.Flag("--yes", "do not ask, although the map has records");
+        return MapCommands.OnMap(common, command, async (parsed, map) =>
+        {
+            MapState state = await map.ReadStateAsync();
+            if (state.Shape.IsEmpty)
+            {
+                throw NoShape(map.Name);
+            }
+
+            bool needsConsent = !parsed.GetValue(yes) && MapShape.Read(state.Shape.Span) is not null;
+            if (needsConsent && state.Records > 0)
+            {
+                RequireConsent(map, state.Records);
+            }
+
+            Revision revision = await map.ReplaceShapeAsync(
+                state.Shape,
+                next: default,
+                onlyIfEmpty: needsConsent && state.Records == 0
+            );
+            map.Session.Data.LineOrJson($"OK\t{revision.Number}", new MapChangeOutput(revision.Number));
+            map.Session.Note(
+                "Restart the applications that still use this map. The first write after that stores a new shape."
+            );
+            return ExitCode.Ok;
+        });
+    }
+
+    /// <summary>Parses a stored shape, or throws the error that says how to drop it.</summary>
+    public static MapShape Parse(string map, ReadOnlyMemory<byte> stored) =>
+        MapShape.Read(stored.Span)
+        ?? throw CommandException.Failure(
+            $"the shape of the map {ShellWord.Of(map)} cannot be read, and nothing was changed",
+            $"drop it: loom map drop-shape {ShellWord.Of(map)}"
+        );
+
+    private static void Write(DataWriter data, IReadOnlyList<KeyValue> shapes)
+    {
+        string[][] rows =
+        [
+            .. from pair in shapes
+            let map = KeyText.Of(pair.Key)
+            from row in ShapeRow.Of(Parse(map, pair.Value))
+            select new[] { map, row.Part, row.Member, row.Type },
+        ];
+        if (!data.IsJson)
+        {
+            data.Table(["MAP", "PART", "MEMBER", "TYPE"], rows, isWide: true);
+            return;
+        }
+
+        byte[] file = ShapeFile.Write(shapes);
+        data.Raw(data.Mode == OutputMode.JsonLines ? Encoding.UTF8.GetBytes(RecordJson.Readable(file)!) : file);
+    }
+
+    private static void RequireConsent(MapSession map, long records)
+    {
+        string risk =
+            $"{map.Name} has {records} records. Without its shape, a class with a renamed or changed member is no longer refused, and reads wrong values from them";
+        if (map.Session.Context.Ask?.Invoke($"The map {risk}. Drop the shape?") != true)
+        {
+            throw CommandException.Failure(
+                $"nothing was changed: the map {risk}",
+                "to drop it all the same, run the command again with --yes"
+            );
+        }
+    }
+
+    private static CommandException NoShape(string? map) =>
+        new(
+            ExitCode.NotFound,
+            map is null ? "no map has a shape" : $"the map {map} has no shape",
+            "a map gets its shape when an application first writes it; loom map list shows the maps"
+        );
+}
