@@ -38,16 +38,23 @@ internal sealed record FedType(int Version, string[] Removed, ValueShape? Shape 
 
     /// <summary>Returns whether rows that were fed as another type have another meaning, or lack a member of this one.</summary>
     public bool NeedsCopyAfter(FedType fed) =>
-        Version != fed.Version || SharedWith(fed).Exists(place => place.AddedMembers.Any());
+        Version != fed.Version || SharedWith(fed).Exists(place => AddedAt(place).Any());
 
     /// <summary>Returns whether this type comes from an earlier release of the application than another.</summary>
     public bool IsOlderThan(FedType fed) =>
         Version == fed.Version
             ? SharedWith(fed)
-                .Exists(place =>
-                    place.LostMembers.Any() || place.AddedMembers.Any(one => fed.Removed.Contains(one.Name))
-                )
+                .Exists(place => LostAt(place).Any() || AddedAt(place).Any(one => fed.Removed.Contains(one.Name)))
             : Version < fed.Version;
+
+    // A derived type counts as a member, because a class without it may have read such a record as its base.
+    private static IEnumerable<MemberShape> AddedAt(SharedPlace place) =>
+        place.AddedMembers.Concat(place.AddedCases.Where(IsDerivedType));
+
+    private static IEnumerable<MemberShape> LostAt(SharedPlace place) =>
+        place.LostMembers.Concat(place.LostCases.Where(IsDerivedType));
+
+    private static bool IsDerivedType(MemberShape one) => one.Type is not null;
 
     private List<SharedPlace> SharedWith(FedType fed) => Shape is null ? [] : new ShapeUnion(fed.Shape, Shape).Shared;
 }

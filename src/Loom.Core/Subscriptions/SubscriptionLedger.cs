@@ -32,6 +32,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     private SubscriptionState state = null!;
     private SubscriptionState? saved;
     private FedType? fed;
+    private bool givesWay;
 
     public SubscriptionProgress Done => state.Done;
 
@@ -90,6 +91,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         state = state with { GivenWaySince = state.GivenWaySince ?? Now };
         if ((Now - state.GivenWaySince) / 2 < process.Options.MaxRestartDelay)
         {
+            givesWay = true;
             throw new SubscriptionException(
                 $"A process with a newer class or version of the map has fed the subscription {process.Keys}, so this one gives way and has delivered nothing. It takes over by itself if no such process leads for twice MaxRestartDelay, as after a rollback."
             );
@@ -205,7 +207,9 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     /// </summary>
     public async Task CloseAsync(Exception? error)
     {
-        if (error is not null)
+        // A process that only gives way must not hide from the doctor why the newer one has failed.
+        bool keepsError = givesWay && state.Error is not null;
+        if (error is not null && !keepsError)
         {
             // Only Loom's own messages are stored. Those of a database may quote data, and the log has them.
             string text = error is LoomException or SubscriptionException ? error.Message : error.GetType().Name;

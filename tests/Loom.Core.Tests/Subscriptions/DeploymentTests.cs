@@ -1,7 +1,9 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
+using Loom.Store.Tests.Hosting;
 using Loom.Testing.Storage;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
@@ -44,7 +46,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
         await using IAsyncDisposable deployed = Run(Map<WithLanguage>());
 
         await RowsAsync(new WithLanguage("a"), new WithLanguage("c"));
-        Assert.That(target.Copies, Has.Length.EqualTo(2));
+        Assert.That(target.Batches.Count(batch => batch.Changes.Count == 0), Is.EqualTo(2), "copies that have started");
         Assert.That(target.Changes[0].Value, Is.EqualTo(new WithLanguage("b", "de")));
     }
 
@@ -123,6 +125,38 @@ internal sealed class DeploymentTests : IAsyncDisposable
 
         await ErrorAsync("has version 2");
         await RowsAsync(24, 5);
+    }
+
+    [Test]
+    public async Task Rows_that_were_fed_as_their_base_class_are_copied_when_the_derived_type_is_known()
+    {
+        await Map<Article>().PutAsync(1, new Review("a", 5));
+        SubscriptionOptions options = Mirror<object>.Options();
+        options.IgnoresUnknownMembers = true;
+        await using (Run(Map<Post>(), options))
+        {
+            await RowsAsync(new Post("a"));
+        }
+
+        await FeedAsync(Map<Article>(), new Review("a", 5));
+    }
+
+    [Test]
+    public async Task A_server_that_gives_way_does_not_hide_the_error_of_the_newer_one()
+    {
+        target.Before = _ => throw new IOException("The column is missing.");
+        await using (Run(Map<WithLanguage>()))
+        {
+            await ErrorAsync(nameof(IOException));
+        }
+
+        WarningLines log = new();
+        SubscriptionOptions options = Mirror<object>.Options();
+        options.LoggerFactory = log;
+        await using IAsyncDisposable old = Run(Map<Post>(), options);
+        await Wait.UntilAsync(() => log.Text.Contains("stands again", StringComparison.Ordinal));
+
+        Assert.That(store.Subscriptions().Single().Error, Is.EqualTo(nameof(IOException)));
     }
 
     [Test]
@@ -252,5 +286,10 @@ public sealed record WithLanguage(string Title, string Language = "en");
 
 [LoomRemoved("Language")]
 public sealed record WithoutLanguage(string Title);
+
+[JsonDerivedType(typeof(Review), "review")]
+internal record Article(string Title);
+
+internal sealed record Review(string Title, int Stars) : Article(Title);
 
 internal sealed record Renamed(string Heading = "");
