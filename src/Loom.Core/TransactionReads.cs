@@ -24,12 +24,14 @@ namespace Loom;
 /// <item>A write that must read first takes its position at once. Later reads and the commit wait for it, and fail if
 /// it fails.</item>
 /// </list>
-/// <para>On a local store, <see cref="PlanAsync"/>, <see cref="RangeNow"/> and <see cref="GetValueNow"/> read before
+/// <para>On a local store, <see cref="PlanAsync"/> and <see cref="RangeNow"/> read before
 /// they return. No other method blocks a thread.</para>
 /// </remarks>
 internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, EarlierWrites? group = null)
 {
-    private static readonly AsyncLocal<TransactionReads?> Running = new();
+    // It holds the run that the calling code belongs to, or Outside for Loom's own work beside any transaction.
+    private static readonly AsyncLocal<object?> Running = new();
+    private static readonly object Outside = new();
 
     // What the transactions before this one in its group have written. It is null if there are none.
     private readonly EarlierWrites? earlier = group is { IsEmpty: false } ? group : null;
@@ -45,11 +47,50 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     private Task planned = Task.CompletedTask;
     private ExceptionDispatchInfo? failedWrite;
 
+    // Completes when the code that awaits those writes has also run, up to its next await.
+    private Task resumed = Task.CompletedTask;
+    private OpenReads? open;
+    private IdentityMap? objects;
+    private volatile bool hasReadUncommitted;
+
     /// <summary>
     /// The reads of the transaction whose function the calling code runs in, or null outside of such a function. It is
     /// also null in a task that outlives the function.
     /// </summary>
-    public static TransactionReads? Current => Running.Value is { hasEnded: false } reads ? reads : null;
+    public static TransactionReads? Current =>
+        Running.Value is TransactionReads { hasEnded: false } reads ? reads : null;
+
+    /// <summary>
+    /// Whether the calling code comes from a run that has read a write which is not committed, and may never be. That
+    /// includes a task that outlives the function.
+    /// </summary>
+    public static bool MayKnowUncommitted => Running.Value is TransactionReads { hasReadUncommitted: true };
+
+    /// <summary>Whether the application calls from inside a <c>TransactionScope</c>, which cannot undo Loom's writes.</summary>
+    public static bool IsInScope
+    {
+        get
+        {
+            try
+            {
+                return Running.Value != Outside && System.Transactions.Transaction.Current is not null;
+            }
+            catch (InvalidOperationException)
+            {
+                // The scope is completed, but commits only when it is disposed of.
+                return true;
+            }
+        }
+    }
+
+    /// <summary>The objects that the function has read and put. Use it under <see cref="Gate"/>.</summary>
+    public IdentityMap Objects => objects ??= new(Writes);
+
+    /// <inheritdoc cref="IdentityMap.Lent"/>
+    public Dictionary<object, TrackedValue>? Lent => objects?.Lent;
+
+    /// <summary>The <see cref="Lent"/> of an earlier run of the same call, or null.</summary>
+    public Dictionary<object, TrackedValue>? LentEarlier { get; init; }
 
     public ILoomStore Store => store;
 
@@ -112,42 +153,90 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     public LoomException? Outage { get; private set; }
 
     /// <summary>
-    /// Whether the function has tried to write to the store directly, which was refused. The commit then fails too,
-    /// because the function may not have awaited that write and seen its error.
+    /// The error for the first thing that the function must not do, such as a direct write, or null. The call fails with
+    /// it and is not retried, even if the function has caught it or has not awaited it.
     /// </summary>
-    public bool TriedToWrite { get; set; }
+    public InvalidOperationException? Misuse { get; private set; }
 
     /// <summary>
     /// Makes <paramref name="reads"/> serve the calling code's reads of the store (<see cref="Current"/>), until the
-    /// calling async method returns. Pass null to read outside of any transaction.
+    /// calling async method returns. Pass null to read and write outside of any transaction and <c>TransactionScope</c>.
     /// </summary>
-    public static void Enter(TransactionReads? reads) => Running.Value = reads;
+    public static void Enter(TransactionReads? reads) => Running.Value = reads ?? Outside;
+
+    /// <summary>
+    /// Throws if a direct write of the caller would bypass its transaction, which may be a function on this store or a
+    /// <c>TransactionScope</c>.
+    /// </summary>
+    public static void ThrowIfInside(ILoomStore written)
+    {
+        ThrowIfInFunction(written);
+        if (IsInScope)
+        {
+            throw TransactionErrors.InTransactionScope();
+        }
+    }
 
     /// <summary>
     /// Throws if the caller is the function of a transaction on this store, which must write through its transaction.
     /// </summary>
-    public static void ThrowIfInside(ILoomStore written)
+    public static void ThrowIfInFunction(ILoomStore written)
     {
         if (Current is { } reads && reads.IsOn(written))
         {
-            reads.TriedToWrite = true;
-            throw TransactionErrors.WritesDirectly();
+            throw reads.Refuse(TransactionErrors.WritesDirectly());
         }
+    }
+
+    /// <summary>Calls <see cref="WatchAsync"/> if the caller is a transaction's function.</summary>
+    public static ValueTask<T> WatchCurrentAsync<T>(ValueTask<T> read) =>
+        Current is { } run ? run.WatchAsync(read) : read;
+
+    /// <summary>Makes the call fail with this error (<see cref="Misuse"/>), and returns the error.</summary>
+    public InvalidOperationException Refuse(InvalidOperationException error)
+    {
+        Misuse ??= error;
+        return error;
     }
 
     /// <summary>
     /// Waits for the transaction's writes that are still reading what they replace, and then allows no further read or
-    /// write. If a write has failed, it throws the first such error.
+    /// write. It throws if a write has failed, a read is still under way, or an object was changed and not put.
     /// </summary>
     public async ValueTask FinishAsync()
     {
-        while (TryEnd() is { } open)
+        while (TryEnd() is { } writing)
         {
-            await open.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         failedWrite?.Throw();
+        if (!MustRepeat && objects?.FindLostChange() is { } lost)
+        {
+            throw Refuse(lost);
+        }
     }
+
+    /// <summary>Notes that this run was applied, so that all which it has read is committed now.</summary>
+    public void NoteCommitted() => hasReadUncommitted = false;
+
+    /// <inheritdoc cref="IdentityMap.Put"/>
+    public void NotePut(KeyRange key, TrackedValue value, int position)
+    {
+        if (
+            value.MutableObject is { } own
+            && LentEarlier?.Remove(own, out TrackedValue? before) == true
+            && before.FindChange() is not null
+        )
+        {
+            throw Refuse(TransactionErrors.ChangedByEarlierRun(key));
+        }
+
+        Objects.Put(key, value, position);
+    }
+
+    /// <summary>Returns the result of a call for which the function waits. The commit fails while it is under way.</summary>
+    public ValueTask<T> WatchAsync<T>(ValueTask<T> read) => read.IsCompleted ? read : AwaitOpenAsync(read);
 
     public void End()
     {
@@ -203,7 +292,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         {
             // On a local store the write is planned synchronously, because a synchronous read may follow and cannot
             // wait for it.
-            ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore };
+            ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore, IsForWrite = true };
             Writes.Reserve();
             ValueTask<T> filling = FillAsync(at, plan);
             if (filling.IsCompletedSuccessfully)
@@ -213,7 +302,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
 
             Task<T> task = filling.AsTask();
             planned = planned.IsCompleted ? task : Task.WhenAll(planned, task);
-            return new(task);
+            TaskCompletionSource<T> result = new();
+            Task resuming = ResumeAsync(task, result);
+            resumed = resumed.IsCompleted ? resuming : Task.WhenAll(resumed, resuming);
+            return new(result.Task);
         }
     }
 
@@ -238,6 +330,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             ? pair?.ModRevision.Number ?? 0
             : Set.RevisionOf(key);
 
+    /// <inheritdoc cref="ReadSet.SeenRevisionOf"/>
+    public long SeenRevisionOf(KeyRange key) =>
+        inherited?.ContainsKey(key) == true ? RevisionOf(key) : Set.SeenRevisionOf(key);
+
     /// <summary>Returns whether the transaction has read this key and found it attached to a lease.</summary>
     public bool HadLease(KeyRange key) =>
         inherited?.GetValueOrDefault(key) is { } pair ? pair.Lease != LeaseId.None : Set.HadLease(key);
@@ -250,15 +346,6 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         earlier is not null && source == store && earlier.TryGet(KeyRange.Single(key), out KeyValue? pair)
             ? InheritAsync(KeyRange.Single(key.ToArray()), pair, at ?? Begin(source))
             : GetAsync(source, key, at);
-
-    /// <inheritdoc cref="GetValueAsync"/>
-    public KeyValue? GetValueNow(ILoomLocalStore source, ReadOnlyMemory<byte> key)
-    {
-        lock (Gate)
-        {
-            return Completed(GetValueAsync(source, key, Begin(source) with { IsSynchronous = true }));
-        }
-    }
 
     /// <summary>Reads one key, and caches its value, because a put of that key will need the old value again.</summary>
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
@@ -285,6 +372,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             Protect(range, stored, stored.Count, remembers: source == store);
         }
 
+        NoteSeen(stored, at);
+        NoteUncommitted(own.Length > 0, at);
         return (own.Length == 0 ? stored : OwnWrites.Apply(own, range, stored)) is [{ } pair] ? pair : null;
     }
 
@@ -428,8 +517,74 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// <summary>Waits until the writes before a position are known, and throws if a write has failed.</summary>
     public async ValueTask WaitForWritesAsync(ReadPosition at)
     {
+        OpenReads? waiting = at.Planned.IsCompleted || at.IsForWrite ? null : BeginWait();
         await at.Planned.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (waiting is not null)
+        {
+            await waiting.EndAsync();
+        }
+
         failedWrite?.Throw();
+    }
+
+    /// <summary>
+    /// Passes the result of a write on, which runs the code that awaits it. The commit waits for this too, because in a
+    /// helper that was not awaited, that code may make the second half of the writes.
+    /// </summary>
+    private static async Task ResumeAsync<T>(Task<T> write, TaskCompletionSource<T> result)
+    {
+        await ((Task)write).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        result.SetFromTask(write);
+
+        // The commit throws this error, so it is observed even if the function does not await the write.
+        _ = result.Task.Exception;
+    }
+
+    private OpenReads BeginWait()
+    {
+        lock (Gate)
+        {
+            open ??= new OpenReads();
+            open.Begin();
+            return open;
+        }
+    }
+
+    private async ValueTask<T> AwaitOpenAsync<T>(ValueTask<T> read)
+    {
+        OpenReads waiting = BeginWait();
+        try
+        {
+            return await read.ConfigureAwait(false);
+        }
+        finally
+        {
+            await waiting.EndAsync();
+        }
+    }
+
+    private void NoteSeen(IReadOnlyList<KeyValue> pairs, ReadPosition at)
+    {
+        if (at.HidesKeys)
+        {
+            return;
+        }
+
+        lock (Gate)
+        {
+            foreach (KeyValue pair in pairs.Each())
+            {
+                Set.NoteSeen(KeyRange.Single(pair.Key));
+            }
+        }
+    }
+
+    private void NoteUncommitted(bool isUncommitted, ReadPosition at)
+    {
+        if (isUncommitted && !at.IsForWrite)
+        {
+            hasReadUncommitted = true;
+        }
     }
 
     /// <summary>
@@ -480,6 +635,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             own = OwnWrites.Within(key, at);
             inherited ??= [];
             inherited[key] = pair;
+            NoteUncommitted(isUncommitted: true, at);
             if (pair is null)
             {
                 // This condition tells the store that a delete of the key will make no revision.
@@ -523,8 +679,13 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     {
         lock (Gate)
         {
-            hasEnded |= planned.IsCompleted;
-            return hasEnded ? null : planned;
+            if (open is { Any: true } && !MustRepeat)
+            {
+                throw Refuse(TransactionErrors.ReadNotAwaited());
+            }
+
+            hasEnded |= resumed.IsCompleted;
+            return hasEnded ? null : resumed;
         }
     }
 
@@ -570,6 +731,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             {
                 // The caller corrects the entries of an index by itself (IndexOverlay).
                 Operation[] own = queries[i].Source == RangeSource.Keys ? OwnWrites.Within(queries[i].Range, at) : [];
+                bool mayHaveOverlay = queries[i].Source != RangeSource.Keys || queries[i].CountOnly;
+                NoteUncommitted(own.Length > 0 || (mayHaveOverlay && (Writes.Count > 0 || FollowsOthers)), at);
                 merges[i] = new RangeMerge(queries[i], own);
                 fetches[i] = merges[i].ToFetch();
             }
@@ -604,6 +767,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             }
 
             results[i] = merges[i].ResultOf(results[i], Revision);
+            NoteSeen(results[i].KeyValues, at);
         }
 
         return results;
@@ -664,7 +828,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    private async ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
+    private ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at) =>
+        at.IsForWrite ? FetchOutsideAsync(source, queries, at) : WatchAsync(FetchOutsideAsync(source, queries, at));
+
+    private async ValueTask<RangeResult[]> FetchOutsideAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         // Leave the run for this call, or the store would redirect the read back here.
         Enter(null);

@@ -26,36 +26,18 @@ public sealed class LoomDistributedLock : IDistributedLock
     public string Name { get; }
 
     /// <summary>Acquires the lock, or returns null when the timeout has passed. By default it does not wait.</summary>
-    public async ValueTask<LoomDistributedLockHandle?> TryAcquireAsync(
+    public ValueTask<LoomDistributedLockHandle?> TryAcquireAsync(
         TimeSpan timeout = default,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromMilliseconds(int.MaxValue));
-        if (timeout != Timeout.InfiniteTimeSpan)
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
-        }
-
-        cancellationToken.ThrowIfCancellationRequested();
-        LockHandle? hold =
-            timeout == Timeout.InfiniteTimeSpan
-                ? await inner.AcquireAsync(cancellationToken).ConfigureAwait(false)
-                : await inner.TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
-        return hold is null ? null : new LoomDistributedLockHandle(hold);
-    }
+    ) => HandleOfAsync<LoomDistributedLockHandle>(Start(timeout, cancellationToken));
 
     /// <summary>Acquires the lock. By default it waits until the lock is free or the caller cancels.</summary>
     /// <exception cref="TimeoutException">The timeout has passed. The caller is no longer among the
     /// waiters.</exception>
-    public async ValueTask<LoomDistributedLockHandle> AcquireAsync(
+    public ValueTask<LoomDistributedLockHandle> AcquireAsync(
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default
-    ) =>
-        await TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
-        ?? throw new TimeoutException(
-            $"The lock '{Name}' was held by another caller for all of {timeout}. Try again, or wait longer."
-        );
+    ) => RequireAsync<LoomDistributedLockHandle>(Start(timeout, cancellationToken), timeout);
 
     /// <summary>
     /// Acquires the lock, or returns null when the timeout has passed. It is the blocking form of
@@ -64,13 +46,13 @@ public sealed class LoomDistributedLock : IDistributedLock
     public LoomDistributedLockHandle? TryAcquire(
         TimeSpan timeout = default,
         CancellationToken cancellationToken = default
-    ) => Block(() => TryAcquireAsync(timeout, cancellationToken));
+    ) => TryAcquireAsync(timeout, cancellationToken).AsTask().GetAwaiter().GetResult();
 
     /// <summary>Acquires the lock. It is the blocking form of <see cref="AcquireAsync"/>.</summary>
     /// <exception cref="TimeoutException">The timeout has passed. The caller is no longer among the
     /// waiters.</exception>
     public LoomDistributedLockHandle Acquire(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        Block(() => AcquireAsync(timeout, cancellationToken));
+        AcquireAsync(timeout, cancellationToken).AsTask().GetAwaiter().GetResult();
 
     IDistributedSynchronizationHandle? IDistributedLock.TryAcquire(
         TimeSpan timeout,
@@ -82,16 +64,43 @@ public sealed class LoomDistributedLock : IDistributedLock
         CancellationToken cancellationToken
     ) => Acquire(timeout, cancellationToken);
 
-    async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
+    ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => await TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
+    ) => HandleOfAsync<IDistributedSynchronizationHandle>(Start(timeout, cancellationToken));
 
-    async ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
+    ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
         TimeSpan? timeout,
         CancellationToken cancellationToken
-    ) => await AcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
+    ) => RequireAsync<IDistributedSynchronizationHandle>(Start(timeout, cancellationToken), timeout);
 
-    // The call runs on the thread pool, because the blocked thread may be the only one of its synchronization context.
-    private static T Block<T>(Func<ValueTask<T>> call) => Task.Run(() => call().AsTask()).GetAwaiter().GetResult();
+    private static async ValueTask<THandle?> HandleOfAsync<THandle>(Task<LockHandle?> acquiring)
+        where THandle : class =>
+        await acquiring.ConfigureAwait(false) is { } hold ? new LoomDistributedLockHandle(hold) as THandle : null;
+
+    private async ValueTask<THandle> RequireAsync<THandle>(Task<LockHandle?> acquiring, TimeSpan? timeout)
+        where THandle : class =>
+        await HandleOfAsync<THandle>(acquiring).ConfigureAwait(false)
+        ?? throw new TimeoutException(
+            $"The lock '{Name}' was held by another caller for all of {timeout}. Try again, or wait longer."
+        );
+
+    /// <summary>
+    /// Starts to take the lock on the thread pool, because a caller that blocks may have the only thread of its
+    /// synchronization context. The methods that call this are not async, so that the lock knows their caller as its holder.
+    /// </summary>
+    private Task<LockHandle?> Start(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        inner.NoteOwn(Task.Run(() => WaitAsync(timeout, cancellationToken), CancellationToken.None));
+
+    private async Task<LockHandle?> WaitAsync(TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (timeout is not { } limit)
+        {
+            return await inner.AcquireAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, TimeSpan.FromMilliseconds(int.MaxValue), nameof(timeout));
+        return await inner.TryAcquireAsync(limit, cancellationToken).ConfigureAwait(false);
+    }
 }

@@ -106,7 +106,7 @@ internal sealed class TypedGrowth(LoomStore store)
             store.CommitAsync(async t =>
             {
                 t.Put("sold", await t.GetAsync<int>("sold") + 1);
-                long number = counts ? await orders.ByStatus.EqualTo("open").CountAsync() : id;
+                long number = counts ? await t.Query(orders.ByStatus.EqualTo("open")).CountAsync() : id;
                 t.Insert(orders, id, new Item(id, "open", number));
             });
     }

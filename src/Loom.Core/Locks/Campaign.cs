@@ -63,6 +63,8 @@ internal sealed class Campaign
 
     public LockQueue Line { get; }
 
+    public TimeSpan TimeToLive => options.TimeToLive;
+
     /// <summary>Waits until the caller holds the lock.</summary>
     /// <returns>The hold, or null if <paramref name="timeout"/> was cancelled first.</returns>
     public async ValueTask<LockHandle?> RunAsync(
@@ -71,6 +73,9 @@ internal sealed class Campaign
         CancellationToken cancellationToken
     )
     {
+        // A lock is no data that a rollback should undo, so it may be taken inside a TransactionScope.
+        TransactionReads.ThrowIfInFunction(store);
+        TransactionReads.Enter(null);
         for (int tries = 1; ; tries++)
         {
             RenewedLease lease = await RenewedLease

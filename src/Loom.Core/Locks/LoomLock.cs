@@ -17,6 +17,9 @@ namespace Loom;
 /// </remarks>
 public sealed class LoomLock
 {
+    private static readonly TimeSpan MaxWaitForOwnLock = TimeSpan.FromSeconds(15);
+
+    private readonly ILoomStore store;
     private readonly Campaign candidacy;
 
     /// <summary>
@@ -28,8 +31,11 @@ public sealed class LoomLock
     /// <c>/</c>. Keep your data elsewhere, because any other key there blocks the lock. <see cref="LockHandle.Fenced"/>
     /// refuses to put one, with <see cref="ArgumentException"/>.</param>
     /// <param name="options">The options, which are copied, or null for the defaults.</param>
-    public LoomLock(ILoomStore store, string name, LoomLockOptions? options = null) =>
+    public LoomLock(ILoomStore store, string name, LoomLockOptions? options = null)
+    {
         candidacy = new Campaign(store, name, options);
+        this.store = store;
+    }
 
     /// <summary>The name of the lock.</summary>
     public string Name => candidacy.Name;
@@ -40,8 +46,10 @@ public sealed class LoomLock
     /// </summary>
     /// <exception cref="LoomException">NoQuorum or another transient error, after retries for about two seconds.
     /// LockWaitAborted, if the place in the queue was lost three times.</exception>
-    public async Task<LockHandle> AcquireAsync(CancellationToken cancellationToken = default) =>
-        (await candidacy.RunAsync(default, CancellationToken.None, cancellationToken).ConfigureAwait(false))!;
+    /// <exception cref="InvalidOperationException">The calling code holds this lock already, and has not released it
+    /// within 15 s, or within the lock's time to live if that is shorter.</exception>
+    public Task<LockHandle> AcquireAsync(CancellationToken cancellationToken = default) =>
+        NoteOwn(WaitWithoutTimeoutAsync(cancellationToken))!;
 
     /// <summary>
     /// Waits for the lock no longer than <paramref name="timeout"/>. With a timeout of zero, it takes the lock only if
@@ -50,7 +58,38 @@ public sealed class LoomLock
     /// <returns>The handle, or null if others held the lock for the whole timeout.</returns>
     /// <exception cref="InvalidOperationException">A key that is no claim blocks the lock. The message names
     /// it.</exception>
-    public async Task<LockHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    public Task<LockHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        NoteOwn(WaitAsync(timeout, cancellationToken));
+
+    /// <inheritdoc cref="OwnLocks.Note"/>
+    internal Task<LockHandle?> NoteOwn(Task<LockHandle?> acquiring)
+    {
+        OwnLocks.Note(store, Name, acquiring);
+        return acquiring;
+    }
+
+    /// <summary>
+    /// Waits for other holders for ever, but for the caller's own handle only for a while. It cannot refuse that at once,
+    /// because the holder may have started this call as a task that it does not await.
+    /// </summary>
+    private async Task<LockHandle?> WaitWithoutTimeoutAsync(CancellationToken cancellationToken)
+    {
+        if (OwnLocks.Find(store, Name) is not { } own)
+        {
+            return await candidacy.RunAsync(default, CancellationToken.None, cancellationToken).ConfigureAwait(false);
+        }
+
+        using CancellationTokenSource ends = new(
+            candidacy.TimeToLive < MaxWaitForOwnLock ? candidacy.TimeToLive : MaxWaitForOwnLock
+        );
+        using CancellationTokenRegistration released = own.LostToken.Register(() => ends.CancelAfter(Timeout.Infinite));
+        return await candidacy.RunAsync(default, ends.Token, cancellationToken).ConfigureAwait(false)
+            ?? throw new InvalidOperationException(
+                $"This code waits for the lock '{Name}', which it or its caller holds already. A lock is not reentrant, and the first handle still holds it. Pass that handle down, or dispose of it first. If a separate task really should wait for the holder that started it, pass a timeout, which may be Timeout.InfiniteTimeSpan."
+            );
+    }
+
+    private async Task<LockHandle?> WaitAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (timeout != Timeout.InfiniteTimeSpan)
         {

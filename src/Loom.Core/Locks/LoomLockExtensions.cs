@@ -36,16 +36,12 @@ public static class LoomLockExtensions
     /// <param name="cancellationToken">Stops the waiting, and leaves the queue of the lock.</param>
     /// <exception cref="TimeoutException">Others held the lock for the whole timeout.</exception>
     /// <inheritdoc cref="LockAsync(ILoomStore, string, CancellationToken)" path="/remarks"/>
-    public static async Task<LockHandle> LockAsync(
+    public static Task<LockHandle> LockAsync(
         this ILoomStore store,
         string name,
         TimeSpan timeout,
         CancellationToken cancellationToken = default
-    ) =>
-        await store.TryLockAsync(name, timeout, cancellationToken).ConfigureAwait(false)
-        ?? throw new TimeoutException(
-            $"Others held the lock '{name}' for the whole timeout of {timeout}. This caller does not hold it."
-        );
+    ) => RequireAsync(store.TryLockAsync(name, timeout, cancellationToken), name, timeout);
 
     /// <summary>Takes a distributed lock if it becomes free within a timeout.</summary>
     /// <returns>The handle, or null if others held the lock for the whole timeout. Check it before you do the
@@ -65,4 +61,10 @@ public static class LoomLockExtensions
         string name,
         CancellationToken cancellationToken = default
     ) => store.TryLockAsync(name, TimeSpan.Zero, cancellationToken);
+
+    private static async Task<LockHandle> RequireAsync(Task<LockHandle?> acquiring, string name, TimeSpan timeout) =>
+        await acquiring.ConfigureAwait(false)
+        ?? throw new TimeoutException(
+            $"Others held the lock '{name}' for the whole timeout of {timeout}. This caller does not hold it."
+        );
 }

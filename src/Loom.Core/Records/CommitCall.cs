@@ -34,6 +34,7 @@ internal sealed class CommitCall : IDisposable
     // How many attempts have failed because the lease for a time to live was gone.
     private int lostLeases;
     private Backoff? indexWait;
+    private Dictionary<object, TrackedValue>? lentObjects;
 
     public CommitCall(CommitLoop loop, Delegate function, CancellationToken ct)
     {
@@ -55,7 +56,7 @@ internal sealed class CommitCall : IDisposable
         call.Token.ThrowIfCancellationRequested();
         await route.AwaitRunAsync().ConfigureAwait(false);
         StoreHistory history = Store.History;
-        TransactionReads reads = new(Store, call.Token, route.Earlier);
+        TransactionReads reads = new(Store, call.Token, route.Earlier) { LentEarlier = lentObjects };
         trace.BeginRun();
         if (await TryBuildAsync(reads).ConfigureAwait(false) is not { } commit)
         {
@@ -82,6 +83,7 @@ internal sealed class CommitCall : IDisposable
         if (revision is not null)
         {
             commit.Error?.Throw();
+            reads.NoteCommitted();
         }
 
         return revision;
@@ -144,7 +146,7 @@ internal sealed class CommitCall : IDisposable
         }
         catch (Exception exception)
             when (exception is not OperationCanceledException
-                && reads is { HasRead: true, TriedToWrite: false }
+                && reads is { HasRead: true, Misuse: null }
                 && (reads.MustRepeat || !IsCertain(reads))
             )
         {
@@ -157,9 +159,10 @@ internal sealed class CommitCall : IDisposable
             error.Throw();
         }
 
-        if (reads.TriedToWrite)
+        lentObjects = reads.Lent ?? lentObjects;
+        if (reads.Misuse is { } misuse)
         {
-            throw TransactionErrors.WritesDirectly();
+            ExceptionDispatchInfo.Throw(misuse);
         }
 
         // An exception counts only if the reads that led to it were current. In a group, the conditions of the run

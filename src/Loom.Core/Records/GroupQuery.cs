@@ -47,7 +47,8 @@ internal static class GroupQuery
         EarlierEntries earlier = new(written, first.Range);
         if (earlier.ChangesRange)
         {
-            if (!IndexView.CountsRange(first))
+            // Only a query through the transaction itself may learn of writes that are not committed.
+            if (!IndexView.CountsRange(first) || reader.Owner is null)
             {
                 throw run.LeaveGroup();
             }

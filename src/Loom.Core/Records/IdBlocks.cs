@@ -25,8 +25,11 @@ internal sealed class IdBlocks
     private readonly Dictionary<string, Block> blocks = [];
     private readonly KeyedLock reservations = new(TypedErrors.NoTurn, TypedErrors.QueueFull);
 
-    public static Task<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
-        OfUsers.Of(store).TakeOrReserveAsync(store, key, size, ct);
+    public static Task<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    {
+        Task<long> next = OfUsers.Of(store).TakeOrReserveAsync(store, key, size, ct);
+        return TransactionReads.WatchCurrentAsync(new ValueTask<long>(next)).AsTask();
+    }
 
     private async Task<long> TakeOrReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {

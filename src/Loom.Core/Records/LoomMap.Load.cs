@@ -17,9 +17,11 @@ public partial class LoomMap<TKey, TValue>
     /// <c>CommitAsync</c>.
     /// </remarks>
     /// <param name="values">The records. They are read once, and only about 1 MiB of them is held at a time.</param>
-    /// <param name="keyOf">Gives the key of a record. Of two records with one key, the later one stays.</param>
+    /// <param name="keyOf">Returns the key of a record. Each record needs its own.</param>
     /// <param name="cancellationToken">Stops the load. The records that were sent by then stay.</param>
     /// <returns>How many records were written. All of them are durable.</returns>
+    /// <exception cref="ArgumentException">Two records have the same key. Loom compares each key with about the last
+    /// 100,000. If two are further apart, the later record stays.</exception>
     /// <exception cref="OutcomeUnknownException">
     /// The load has stopped after it had stored some records. The message says how many, and the inner exception says
     /// why. Any other error comes before the first record is stored.

@@ -65,7 +65,7 @@ public partial class LoomMap<TKey, TValue>
     /// <param name="value">The value.</param>
     /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must
     /// not exist.</param>
-    /// <param name="timeToLive">It counts from now. <see cref="Timeout.InfiniteTimeSpan"/> removes the time to
+    /// <param name="timeToLive">It counts from now. <see cref="TimeSpan.MaxValue"/> removes the time to
     /// live.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The new revision; null if the record has another revision, and nothing was applied.</returns>
@@ -89,7 +89,7 @@ public partial class LoomMap<TKey, TValue>
     /// </code>
     /// </example>
     public Task<Revision> InsertAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        InsertAsync(key, value, Timeout.InfiniteTimeSpan, cancellationToken);
+        InsertAsync(key, value, TimeSpan.MaxValue, cancellationToken);
 
     /// <summary>
     /// Adds a new record that expires after its time to live (TTL). Unlike a put, it never replaces one.

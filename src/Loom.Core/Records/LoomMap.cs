@@ -87,7 +87,8 @@ public partial class LoomMap<
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        return Source.Reader.GetValueNow(Layout.KeyOf(id)) is { } pair ? Layout.ReadValue(id, pair) : default;
+        Reader reader = Source.Reader.Pinned();
+        return reader.ValueOf(Layout, id, reader.GetNow(Layout.KeyOf(id)));
     }
 
     /// <summary>Reads a value with its revision from the replica in this process. The value may be stale.</summary>
@@ -96,7 +97,8 @@ public partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        return RecordOf(key, id, Source.Reader.GetNow(Layout.KeyOf(id)));
+        Reader reader = Source.Reader.Pinned();
+        return RecordOf(reader, key, id, reader.GetNow(Layout.KeyOf(id)));
     }
 
     /// <summary>
@@ -122,11 +124,13 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
+        Reader reader = Source.Reader.Pinned();
         return RecordOf(
+            reader,
             key,
             id,
-            await Source
-                .Reader.GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
+            await reader
+                .GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false)
         );
     }
@@ -141,10 +145,9 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = await Source
-            .Reader.GetValueAsync(Layout.KeyOf(id), consistency, cancellationToken)
-            .ConfigureAwait(false);
-        return pair is null ? default : Layout.ReadValue(id, pair);
+        Reader reader = Source.Reader.Pinned();
+        KeyValue? pair = await reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken).ConfigureAwait(false);
+        return reader.ValueOf(Layout, id, pair);
     }
 
     /// <summary>
@@ -169,7 +172,10 @@ public partial class LoomMap<
         ReadConsistency consistency = ReadConsistency.Linearizable with { Scope = [Layout.Indexes.Keys.Records] };
         Revision at = default;
         Dictionary<TKey, TValue> found = [];
-        foreach (TKey[] some in keys.Distinct().ToList().Chunk(KeysInRequest))
+
+        // A transaction must learn that a key was asked for twice, to notice a transfer from an account to itself.
+        List<TKey> wanted = [.. reader.Transaction is null ? keys.Distinct() : keys];
+        foreach (TKey[] some in wanted.Chunk(KeysInRequest))
         {
             string[] ids = Array.ConvertAll(some, Layout.IdOf);
             RangeQuery[] queries = Array.ConvertAll(ids, id => new RangeQuery(KeyRange.Single(Layout.KeyOf(id)))
@@ -187,9 +193,11 @@ public partial class LoomMap<
             consistency = ReadConsistency.AtLeast(at);
             for (int i = 0; i < some.Length; i++)
             {
-                if (read[i].KeyValues is [{ } pair])
+                KeyValue? pair = read[i].KeyValues is [{ } only] ? only : null;
+                TValue? value = reader.ValueOf(Layout, ids[i], pair);
+                if (pair is not null)
                 {
-                    found[some[i]] = Layout.ReadValue(ids[i], pair);
+                    found[some[i]] = value!;
                 }
             }
         }
@@ -229,6 +237,6 @@ public partial class LoomMap<
         return new MapLayout<TKey, TValue>(name, keys, keys.Read<TKey>, serializer, options);
     }
 
-    private LoomRecord<TKey, TValue>? RecordOf(TKey key, string id, KeyValue? pair) =>
-        pair is null ? null : new(key, Layout.ReadValue(id, pair), pair.ModRevision);
+    private LoomRecord<TKey, TValue>? RecordOf(Reader reader, TKey key, string id, KeyValue? pair) =>
+        LoomRecord<TKey, TValue>.Of(key, reader.ValueOf(Layout, id, pair), pair);
 }

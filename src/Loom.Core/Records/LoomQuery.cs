@@ -136,7 +136,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
             && await run.NextAsync(cancellationToken).ConfigureAwait(false) is { } record
         )
         {
-            records.Add(record);
+            records.Add(run.Track(record));
         }
 
         // Without a filter, the key behind a full page shows that there is a next one, and its record needs no reading.
@@ -247,7 +247,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
 
     private async ValueTask<T> FoldAsync<T>(T result, Func<T, TValue, T> add, CancellationToken ct)
     {
-        await foreach (LoomRecord<TKey, TValue> record in ReadAsync(FirstStep, ct).ConfigureAwait(false))
+        using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
+            .BeginAsync(selection, FirstStep, ct)
+            .ConfigureAwait(false);
+        while (await run.NextAsync(ct).ConfigureAwait(false) is { } record)
         {
             result = add(result, record.Value);
         }
@@ -265,7 +268,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
             .ConfigureAwait(false);
         while (await run.NextAsync(ct).ConfigureAwait(false) is { } record)
         {
-            yield return record;
+            yield return run.Track(record);
         }
     }
 }

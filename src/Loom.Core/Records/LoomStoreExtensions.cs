@@ -83,7 +83,7 @@ public static partial class LoomStoreExtensions
     /// time share one lease, which you must not revoke or renew. Nothing expires while the cluster has no
     /// leader.</para>
     /// <para>If the exact moment matters, as for a login token, store the expiry time in the value and check it when
-    /// you read. With <see cref="Timeout.InfiniteTimeSpan"/>, the key never expires.</para>
+    /// you read. With <see cref="TimeSpan.MaxValue"/>, the key never expires.</para>
     /// </remarks>
     /// <returns>The revision of the write.</returns>
     /// <example>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Records;
+using Loom.Store.Transactions;
 using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
 namespace Loom;
@@ -29,10 +30,12 @@ public sealed partial class LoomTransaction
     /// });
     /// </code>
     /// </example>
-    public async ValueTask<T?> GetAsync<T>(string key) =>
-        await Reader.GetValueAsync(KeyText.Bytes(key)).ConfigureAwait(false) is { } pair
-            ? StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value)
-            : default;
+    public async ValueTask<T?> GetAsync<T>(string key)
+    {
+        Reader reader = Reader.Pinned();
+        KeyValue? pair = await reader.GetValueAsync(KeyText.Bytes(key)).ConfigureAwait(false);
+        return reader.ValueOf(StoreJson.OfPlainKey<T>(Reads.Store), key, pair);
+    }
 
     /// <summary>
     /// Reads a record of a map. The transaction commits only if the record is then unchanged, or still absent.
@@ -47,18 +50,20 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
-        return await Reader.GetValueAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
-            ? map.Layout.ReadValue(id, pair)
-            : default;
+        Reader reader = Reader.Pinned();
+        KeyValue? pair = await reader.GetValueAsync(map.Layout.KeyOf(id)).ConfigureAwait(false);
+        return reader.ValueOf(map.Layout, id, pair);
     }
 
     /// <summary>Reads a typed value with its revision, for example to compare that with an ETag.</summary>
     /// <returns>The record, or null if the key does not exist.</returns>
     /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
-    public async ValueTask<LoomRecord<string, T>?> GetRecordAsync<T>(string key) =>
-        await GetAsync(key).ConfigureAwait(false) is { } pair
-            ? new(key, StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value), pair.ModRevision)
-            : null;
+    public async ValueTask<LoomRecord<string, T>?> GetRecordAsync<T>(string key)
+    {
+        Reader reader = Reader.Pinned();
+        KeyValue? pair = await reader.GetAsync(KeyText.Bytes(key)).ConfigureAwait(false);
+        return LoomRecord<string, T>.Of(key, reader.ValueOf(StoreJson.OfPlainKey<T>(Reads.Store), key, pair), pair);
+    }
 
     /// <summary>Reads a record of a map with its revision, for example to compare that with an ETag.</summary>
     /// <returns>The record, or null if the map has no such key.</returns>
@@ -71,9 +76,9 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
-        return await GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
-            ? new(key, map.Layout.ReadValue(id, pair), pair.ModRevision)
-            : null;
+        Reader reader = Reader.Pinned();
+        KeyValue? pair = await reader.GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false);
+        return LoomRecord<TKey, TValue>.Of(key, reader.ValueOf(map.Layout, id, pair), pair);
     }
 
     /// <summary>
@@ -96,7 +101,7 @@ public sealed partial class LoomTransaction
     /// that.
     /// </remarks>
     /// <param name="key">The key.</param>
-    /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
+    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards.</param>
     /// <param name="lease">A lease whose end deletes the key.</param>
     /// <example>
     /// <code>
@@ -111,7 +116,7 @@ public sealed partial class LoomTransaction
 
     /// <summary>
     /// Stores a value that expires, when the transaction commits. Its time to live (TTL) counts from the commit.
-    /// <see cref="Timeout.InfiniteTimeSpan"/> removes it.
+    /// <see cref="TimeSpan.MaxValue"/> removes it.
     /// </summary>
     /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
     public void Put<T>(string key, T value, TimeSpan timeToLive) => PutValue(key, value, LeaseFor("", timeToLive));
@@ -124,7 +129,7 @@ public sealed partial class LoomTransaction
     /// </remarks>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
-    /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
+    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards.</param>
     /// <param name="lease">A lease whose end deletes the record.</param>
     public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
@@ -141,7 +146,7 @@ public sealed partial class LoomTransaction
 
     /// <summary>
     /// Stores a record of a map that expires together with its index entries, when the transaction commits. Its time to
-    /// live (TTL) counts from the commit. <see cref="Timeout.InfiniteTimeSpan"/> removes it.
+    /// live (TTL) counts from the commit. <see cref="TimeSpan.MaxValue"/> removes it.
     /// </summary>
     /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
     public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
@@ -163,7 +168,7 @@ public sealed partial class LoomTransaction
     /// </summary>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
-    /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
+    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards.</param>
     /// <param name="timeToLive">After this time from the commit, the record is deleted. By default it stays.</param>
     public void Insert<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
@@ -177,8 +182,13 @@ public sealed partial class LoomTransaction
         RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
         NewRecord next = map.Layout.Prepare(id, value);
-        LeaseId lease = LeaseFor(map.Name, timeToLive ?? Timeout.InfiniteTimeSpan);
-        Plan(reader => MapWrites.InsertAsync(map.Layout, reader, id, next, lease));
+        LeaseId lease = LeaseFor(map.Name, timeToLive ?? TimeSpan.MaxValue);
+        TrackedRecord<TValue> tracked = new(value, map.Layout.Serializer) { Bytes = next.Bytes };
+        lock (Reads.Gate)
+        {
+            Plan(reader => MapWrites.InsertAsync(map.Layout, reader, id, next, lease));
+            Reads.NotePut(KeyRange.Single(map.Layout.KeyOf(id)), tracked, Reads.Writes.Count);
+        }
     }
 
     /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
@@ -240,20 +250,47 @@ public sealed partial class LoomTransaction
     /// that write and fails with its error, so the caller need not await the task.
     /// </summary>
     internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
-        Reads.PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true)).AsTask();
+        Reads
+            .PlanAsync<bool>(async at =>
+            {
+                Reader reader = Reader with { At = at with { HidesKeys = true } };
+                return (await write(reader).ConfigureAwait(false), true);
+            })
+            .AsTask();
 
     private void PutValue<T>(string key, T value, LeaseId? lease)
     {
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
         byte[] name = KeyText.Bytes(key);
         byte[] next = serializer.WriteRecord(value);
-        Put(name, next, lease, serializer is IKeepsUnknown ? old => serializer.Keep(key, old, next) : null);
+        lock (Reads.Gate)
+        {
+            Put(name, next, lease, serializer is IKeepsUnknown ? old => serializer.Keep(key, old, next) : null);
+            NotePut(KeyRange.Single(name), new TrackedRecord<T>(value, serializer) { Bytes = next });
+        }
     }
 
     private void PutRecord<TKey, TValue>(MapLayout<TKey, TValue> map, TKey key, TValue value, LeaseId? lease)
     {
         string id = map.IdOf(key);
-        Write(map, id, map.Prepare(id, value, BasisOf(map.KeyOf(id))), lease);
+        byte[] name = map.KeyOf(id);
+        NewRecord next = map.Prepare(id, value, BasisOf(name));
+        lock (Reads.Gate)
+        {
+            Write(map, id, next, lease);
+            NotePut(KeyRange.Single(name), new TrackedRecord<TValue>(value, map.Serializer) { Bytes = next.Bytes });
+        }
+    }
+
+    /// <summary>Makes the value of the last write the object of its key, or fails the transaction if it loses an update.</summary>
+    private void NotePut(KeyRange key, TrackedValue value)
+    {
+        if (Reads.Objects.WouldLoseUpdate(key, value))
+        {
+            throw Reads.Refuse(TransactionErrors.LosesOwnPut(key));
+        }
+
+        Reads.NotePut(key, value, Reads.Writes.Count);
     }
 
     /// <summary>Puts a record that is serialized already, or deletes it if <paramref name="next"/> is null.</summary>
@@ -289,7 +326,7 @@ public sealed partial class LoomTransaction
     {
         lock (Reads.Gate)
         {
-            return Math.Max(0, Reads.RevisionOf(KeyRange.Single(key)));
+            return Reads.SeenRevisionOf(KeyRange.Single(key));
         }
     }
 }

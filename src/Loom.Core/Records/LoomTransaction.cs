@@ -9,6 +9,9 @@ namespace Loom;
 /// but only if nothing that it has read has changed. Otherwise the function runs again with a new transaction.
 /// </summary>
 /// <remarks>
+/// <para>A transaction has one object for each key: a second read returns the object of the first, or the one that you
+/// have put since. The commit fails with <see cref="InvalidOperationException"/> if you have changed such an object and
+/// not put it, or if a read is still under way.</para>
 /// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys and
 /// ranges, and a range or query may have any number of keys. After the function has returned, every method throws
 /// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception.
@@ -117,7 +120,7 @@ public sealed partial class LoomTransaction
     /// </summary>
     internal LeaseId LeaseFor(string map, TimeSpan timeToLive)
     {
-        if (timeToLive == Timeout.InfiniteTimeSpan)
+        if (timeToLive == TimeSpan.MaxValue)
         {
             return LeaseId.None;
         }

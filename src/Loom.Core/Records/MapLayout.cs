@@ -67,6 +67,8 @@ internal sealed partial class MapLayout<TKey, TValue>
 
     public int Version => format.Version;
 
+    public ILoomSerializer<TValue> Serializer => format.Serializer;
+
     /// <summary>
     /// Whether a write has found that the map may have records with a version above 1 (<see cref="VersionKey"/>), so
     /// that the next writes read the old record first. This only saves failed attempts.

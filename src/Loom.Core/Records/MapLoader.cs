@@ -17,6 +17,7 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     private const int MaxBytes = 512 << 10;
 
+    private readonly RecentIds recent = new();
     private long stored;
 
     /// <summary>
@@ -56,6 +57,14 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             await foreach (TValue value in values.WithCancellation(ct).ConfigureAwait(false))
             {
                 string id = map.IdOf(keyOf(value));
+                if (!recent.TryAdd(id))
+                {
+                    throw new ArgumentException(
+                        $"Two records of the load have the key {KeyText.Show(map.RecordPrefix + id)}, so one would be lost. Give each record its own key, for example from NextIdAsync, or remove the duplicates with DistinctBy.",
+                        nameof(keyOf)
+                    );
+                }
+
                 NewRecord next = map.Prepare(id, value);
                 batch.Add((id, next));
                 bytes += id.Length + next.Bytes.Length;

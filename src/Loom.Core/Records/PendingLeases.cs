@@ -21,7 +21,7 @@ internal sealed class PendingLeases
     /// <param name="timeToLive">What the caller has asked for.</param>
     public LeaseId Add(string map, TimeSpan timeToLive)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        SharedLeases.RequirePositive(timeToLive);
         LeaseId placeholder = new(-LeaseIds.Draw());
         wanted.Add(placeholder, (map, timeToLive));
         return placeholder;

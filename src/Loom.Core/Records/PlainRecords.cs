@@ -26,6 +26,13 @@ internal static class PlainRecords
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(key);
+        if (TransactionReads.Current is not null)
+        {
+            Reader reader = new Reader(store).Pinned();
+            KeyValue? pair = store.Get(KeyText.Bytes(key));
+            revision = pair?.ModRevision ?? default;
+            return reader.ValueOf(serializer, key, pair);
+        }
 
         // Take the buffers away while they are in use, because the serializer is the application's code and may read
         // too.
@@ -50,10 +57,9 @@ internal static class PlainRecords
         CancellationToken ct
     )
     {
-        KeyValue? pair = await new Reader(store)
-            .GetValueAsync(KeyText.Bytes(key), consistency, ct)
-            .ConfigureAwait(false);
-        return pair is null ? default : serializer.Read(key, pair.Value);
+        Reader reader = new Reader(store).Pinned();
+        KeyValue? pair = await reader.GetAsync(KeyText.Bytes(key), consistency, ct).ConfigureAwait(false);
+        return reader.ValueOf(serializer, key, pair);
     }
 
     public static async ValueTask<LoomRecord<string, T>?> GetRecordAsync<T>(
@@ -61,10 +67,12 @@ internal static class PlainRecords
         string key,
         ILoomSerializer<T> serializer,
         CancellationToken ct
-    ) =>
-        await store.GetAsync(key, ct).ConfigureAwait(false) is { } pair
-            ? new(key, serializer.Read(key, pair.Value), pair.ModRevision)
-            : null;
+    )
+    {
+        Reader reader = new Reader(store).Pinned();
+        KeyValue? pair = await store.GetAsync(key, ct).ConfigureAwait(false);
+        return LoomRecord<string, T>.Of(key, reader.ValueOf(serializer, key, pair), pair);
+    }
 
     public static async ValueTask<bool> ExistsAsync(ILoomKeys store, byte[] key, CancellationToken ct)
     {
@@ -82,14 +90,14 @@ internal static class PlainRecords
     {
         // All steps read the revision of the barrier. Inside a transaction, that is the transaction's own.
         StoreHistory history = store.History;
-        Reader reader = new Reader(store).Pinned();
-        Revision at = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        Reader reader = new Reader(store).ForQuery();
+        Revision at = await TransactionReads.WatchCurrentAsync(store.ReadBarrierAsync(ct)).ConfigureAwait(false);
         RangeQuery first = new(range) { Revision = at, Limit = FirstListStep };
         await foreach (KeyValue pair in Scan.PairsAsync(reader, first, ct).ConfigureAwait(false))
         {
             history.ThrowIfEnded();
             string key = KeyText.Of(pair.Key);
-            yield return new(key, serializer.Read(key, pair.Value), pair.ModRevision);
+            yield return new(key, reader.ValueOf(serializer, key, pair)!, pair.ModRevision);
         }
     }
 

@@ -34,6 +34,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     private Reader reader;
     private IndexView view = null!;
     private long recordsRead;
+    private KeyValue? lastStored;
 
     // The records or entries of the present step, and how many of them are done.
     private IReadOnlyList<KeyValue> pairs = [];
@@ -52,7 +53,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     {
         this.selection = selection;
         this.expected = expected;
-        reader = selection.Reader.Pinned();
+        reader = selection.Reader.ForQuery();
         activity = StoreTelemetry
             .Activities.StartActivity("loom.query")
             ?.SetTag("loom.map", selection.Map.Name)
@@ -167,6 +168,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
             if (Read(stored) is { } record)
             {
                 LastKey = pair.Key;
+                lastStored = stored;
                 BytesReturned += stored.Value.Length;
                 return record;
             }
@@ -174,6 +176,18 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
         return null;
     }
+
+    /// <summary>
+    /// Returns the record that <see cref="NextAsync"/> has just read, for the application. In a transaction its value is
+    /// the one object of its key, unless the query reads history.
+    /// </summary>
+    public LoomRecord<TKey, TValue> Track(LoomRecord<TKey, TValue> record) =>
+        reader.Transaction is not null && selection.At.Number == 0
+            ? record with
+            {
+                Value = reader.Track(Map, lastStored!, record.Value),
+            }
+            : record;
 
     public void Dispose()
     {

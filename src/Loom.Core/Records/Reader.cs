@@ -64,6 +64,13 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     /// </summary>
     public Reader Unprotected() => At is null ? this : this with { At = At with { IsUnprotected = true } };
 
+    /// <summary>Returns a pinned reader for a query, which reads more keys than it returns (<see cref="ReadPosition.HidesKeys"/>).</summary>
+    public Reader ForQuery()
+    {
+        Reader pinned = Pinned();
+        return pinned.At is { } at ? pinned with { At = at with { HidesKeys = true } } : pinned;
+    }
+
     /// <summary>
     /// Returns the entries of an index after the uncommitted writes that this reader sees: those of its commit group, and
     /// its transaction's own. It adds none if <paramref name="at"/> is not the transaction's revision. The reader must
@@ -119,24 +126,10 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     /// <summary>
     /// Reads a key in a transaction, for a caller that passes on its value but not its revision. Unlike other reads, it
     /// may see the write of an earlier transaction that commits in the same group, which has no revision yet (rule X4).
+    /// Only calls on the transaction itself use it. Code that reads through the store may not know that it runs in a
+    /// transaction, and could keep such a value in a cache.
     /// </summary>
     public ValueTask<KeyValue?> GetValueAsync(ReadOnlyMemory<byte> key) => Transaction!.GetValueAsync(Store, key, At);
-
-    /// <inheritdoc cref="GetValueAsync(ReadOnlyMemory{byte})"/>
-    public ValueTask<KeyValue?> GetValueAsync(
-        ReadOnlyMemory<byte> key,
-        ReadConsistency consistency,
-        CancellationToken ct
-    ) =>
-        (Transaction ?? TransactionReads.Current) is { FollowsOthers: true } run
-            ? run.GetValueAsync(Store, key, At)
-            : GetAsync(key, consistency, ct);
-
-    /// <inheritdoc cref="GetValueAsync(ReadOnlyMemory{byte})"/>
-    public KeyValue? GetValueNow(ReadOnlyMemory<byte> key) =>
-        Store is ILoomLocalStore local && (Transaction ?? TransactionReads.Current) is { FollowsOthers: true } run
-            ? run.GetValueNow(local, key)
-            : GetNow(key);
 
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte}, ReadConsistency, CancellationToken)"/>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>

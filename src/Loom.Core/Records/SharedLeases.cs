@@ -33,6 +33,22 @@ internal sealed class SharedLeases
     private readonly Lock gate = new();
     private readonly List<Shared> known = [];
 
+    /// <summary>
+    /// Refuses a time to live that is over. That includes <see cref="Timeout.InfiniteTimeSpan"/>, which is -1 ms, and so
+    /// is also what <c>expiry - now</c> returns one millisecond too late.
+    /// </summary>
+    public static void RequirePositive(TimeSpan timeToLive)
+    {
+        if (timeToLive <= TimeSpan.Zero)
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(timeToLive),
+                timeToLive,
+                "A time to live must be positive. Nothing was applied. If the value has expired, delete its key. If it should never expire, pass TimeSpan.MaxValue."
+            );
+        }
+    }
+
     /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
     /// <remarks>
     /// Only writes to the same <paramref name="map"/> share a lease, because a user may have rights to that map alone.
@@ -46,12 +62,12 @@ internal sealed class SharedLeases
         CancellationToken ct
     )
     {
-        if (timeToLive == Timeout.InfiniteTimeSpan)
+        if (timeToLive == TimeSpan.MaxValue)
         {
             return await write(LeaseId.None).ConfigureAwait(false);
         }
 
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        RequirePositive(timeToLive);
         for (int tries = 1; ; tries++)
         {
             LeaseId id = await For(store, tries - 1)

@@ -65,19 +65,18 @@ internal static class Updates
     {
         KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
         string name = KeyText.Of(key);
-        T? value = update(old is null ? default : serializer.Read(name, old.Value));
+        T? value = update(reader.ValueOf(serializer, name, old));
+        if (value is null)
+        {
+            return (new DeleteOperation(KeyRange.Single(key)), value);
+        }
 
-        Operation write = value is null
-            ? new DeleteOperation(KeyRange.Single(key))
-            : new PutOperation(
-                key,
-                old is null
-                    ? serializer.WriteRecord(value)
-                    : serializer.Keep(name, old.Value, serializer.WriteRecord(value))
-            )
-            {
-                KeepLease = KeepsLease(AnyRevision, old),
-            };
+        byte[] next = serializer.WriteRecord(value);
+        reader.NoteUpdate(key, value, serializer, next);
+        PutOperation write = new(key, old is null ? next : serializer.Keep(name, old.Value, next))
+        {
+            KeepLease = KeepsLease(AnyRevision, old),
+        };
         return (write, value);
     }
 
@@ -89,10 +88,16 @@ internal static class Updates
         Func<TValue?, TValue?> update
     )
     {
-        KeyValue? old = await reader.GetValueAsync(map.KeyOf(id)).ConfigureAwait(false);
-        TValue? value = old is null ? default : map.ReadValue(id, old);
+        byte[] key = map.KeyOf(id);
+        KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
+        TValue? value = reader.ValueOf(map, id, old);
         value = update(value);
         NewRecord? next = value is null ? null : map.Prepare(id, value, AnyRevision);
+        if (next is not null)
+        {
+            reader.NoteUpdate(key, value!, map.Serializer, next.Bytes);
+        }
+
         Operation write = await MapWrites.AfterAsync(map, reader, id, next, lease: null, old).ConfigureAwait(false);
         return (write, value);
     }

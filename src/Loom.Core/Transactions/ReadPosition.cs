@@ -24,4 +24,13 @@ internal sealed record ReadPosition(WriteList Writes, int Count, Task Planned)
 
     /// <summary>For the reads of a query in a commit group, what the earlier transactions do to its entries. Otherwise null.</summary>
     public EarlierEntries? Earlier { get; init; }
+
+    /// <summary>Whether the read is part of a write. The commit waits for that write, so the function need not.</summary>
+    public bool IsForWrite { get; init; }
+
+    /// <summary>
+    /// Whether the function may never see the keys that the read returns, as in a sum or behind a filter. They are
+    /// protected, but a put of one is no update unless <see cref="ReadSet.NoteSeen"/> is called.
+    /// </summary>
+    public bool HidesKeys { get; init; }
 }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Loom.Store.Model;
 
 namespace Loom.Store.Transactions;
@@ -32,13 +34,16 @@ internal sealed class ReadSet
 
     // The mod revision of each key that was read. It is allocated at the second read,
     // because most transactions have only one.
-    private Dictionary<KeyRange, long>? known;
+    private Dictionary<KeyRange, KeyRead>? known;
     private Dictionary<KeyRange, KeyValue>? kept;
     private HashSet<(KeyRange, RangeSource)>? ranges;
     private HashSet<KeyRange>? leased;
     private List<KeyRange>? covering;
     private HashSet<Compare>? expected;
     private long keptBytes;
+
+    // Whether the function has seen the key of the first read, as long as there is no table.
+    private bool isFirstSeen;
 
     /// <summary>The number of conditions that count towards <see cref="MaxConditions"/>.</summary>
     public int Count => conditions.Count - (expected?.Count ?? 0);
@@ -57,10 +62,36 @@ internal sealed class ReadSet
 
         if (known is not null)
         {
-            return known.GetValueOrDefault(key, -1);
+            return known.TryGetValue(key, out KeyRead read) ? read.Revision : -1;
         }
 
         return conditions is [{ } only] && only.Range == key ? only.Number : -1;
+    }
+
+    /// <summary>
+    /// Notes that a key which was read has reached the function, so that a put of it is an update. Loom also reads keys
+    /// that the function never gets, for example to count them.
+    /// </summary>
+    public void NoteSeen(KeyRange key)
+    {
+        if (known is null)
+        {
+            isFirstSeen |= RevisionOf(key) >= 0;
+            return;
+        }
+
+        ref KeyRead read = ref CollectionsMarshal.GetValueRefOrNullRef(known, key);
+        if (!Unsafe.IsNullRef(ref read))
+        {
+            read = read with { IsSeen = true };
+        }
+    }
+
+    /// <summary>Returns the mod revision with which the function has seen a key, or 0 if it has not seen it.</summary>
+    public long SeenRevisionOf(KeyRange key)
+    {
+        KeyRead read = known is null ? new(RevisionOf(key), isFirstSeen) : known.GetValueOrDefault(key);
+        return read.IsSeen ? Math.Max(0, read.Revision) : 0;
     }
 
     /// <summary>Returns whether the transaction has read this key and found it attached to a lease.</summary>
@@ -148,7 +179,7 @@ internal sealed class ReadSet
 
         foreach (KeyValue pair in source == RangeSource.Keys ? pairs : [])
         {
-            Known().TryAdd(KeyRange.Single(pair.Key.ToArray()), pair.ModRevision.Number);
+            Known().TryAdd(KeyRange.Single(pair.Key.ToArray()), new(pair.ModRevision.Number));
         }
     }
 
@@ -186,12 +217,18 @@ internal sealed class ReadSet
 
     private void AddKey(KeyRange key, long modRevision)
     {
-        if ((conditions.Count == 0 || Known().TryAdd(key, modRevision)) && !Covers(key.Start))
+        bool isFirst = known is null && conditions.Count == 0;
+        if ((isFirst || Known().TryAdd(key, new(modRevision))) && !Covers(key.Start))
         {
             conditions.Add(new Compare(key, CompareTarget.Mod, CompareOperator.Equal, modRevision));
         }
     }
 
-    private Dictionary<KeyRange, long> Known() =>
-        known ??= conditions.ToDictionary(condition => condition.Range, condition => condition.Number);
+    private Dictionary<KeyRange, KeyRead> Known() =>
+        known ??= conditions.ToDictionary(
+            condition => condition.Range,
+            condition => new KeyRead(condition.Number, isFirstSeen)
+        );
+
+    private readonly record struct KeyRead(long Revision, bool IsSeen = false);
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace Loom.Store.Transactions;
 
@@ -66,4 +67,32 @@ internal static class TransactionErrors
         new(
             "The function of a transaction read a key after a write that may be skipped, such as the enqueue of a job whose id may be taken. Nothing was applied. Read the key first."
         );
+
+    public static InvalidOperationException ChangedAndNotPut(KeyRange key, string member, bool wasPut) =>
+        new(
+            $"The function of a transaction changed {member} of {Show(key)} {(wasPut ? "after its last put" : "and did not put it")}, so the change would be lost. Nothing was applied. Call t.Put after the last change. To discard a change, make it on a copy, or throw an exception. If the member is only a cache, mark it with [JsonIgnore]."
+        );
+
+    public static InvalidOperationException LosesOwnPut(KeyRange key) =>
+        new(
+            $"The function of a transaction put {Show(key)} twice, and the second value may come from a read before the first put, as in a transfer from an account to itself. Nothing was applied. Make each change with t.UpdateAsync, or read the key again after the first put, or put it only once."
+        );
+
+    public static InvalidOperationException ChangedByEarlierRun(KeyRange key) =>
+        new(
+            $"The function of a transaction ran again, and put an object as {Show(key)} that its earlier run had read back and changed. That change would count twice. Nothing was applied. Create the object inside the function."
+        );
+
+    public static InvalidOperationException ReadNotAwaited() =>
+        new(
+            "The function of a transaction returned while one of its reads was still under way, so the writes behind that read would be missing. Nothing was applied. Add the missing await. Use foreach in place of List.ForEach with an async lambda."
+        );
+
+    public static InvalidOperationException InTransactionScope() =>
+        new(
+            "Loom cannot take part in a TransactionScope, so this write would stay after a rollback. Nothing was applied. Write after the scope is disposed of. If the write should stay in any case, put it inside new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled)."
+        );
+
+    private static string Show(KeyRange key) =>
+        $"'{Encoding.UTF8.GetString(key.Start.Span[..Math.Min(key.Start.Length, 200)])}'";
 }

@@ -97,6 +97,20 @@ internal abstract class ValueFormat(Type declared)
         }
     }
 
+    /// <summary>Serializes a value without a test, to compare its bytes. Returns null if the serializer throws.</summary>
+    public byte[]? TryWrite(object value)
+    {
+        try
+        {
+            return Write(value);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // The caller then compares the fields, whose difference says more than this exception.
+            return null;
+        }
+    }
+
     protected abstract byte[] Write(object value);
 
     protected abstract object? Read(byte[] bytes);
@@ -109,17 +123,5 @@ internal abstract class ValueFormat(Type declared)
     /// Serializes the deserialized copy of a value before the two are compared, and returns whether that worked.
     /// Writing the original has called its getters, which may have filled caches, so the copy gets the same chance.
     /// </summary>
-    private bool TryFillCaches(object copy)
-    {
-        try
-        {
-            _ = Write(copy);
-            return true;
-        }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
-        {
-            // A getter has tripped over the lost state. The difference says more than its exception.
-            return false;
-        }
-    }
+    private bool TryFillCaches(object copy) => TryWrite(copy) is not null;
 }

@@ -11,6 +11,7 @@ namespace Loom.Extensions.Caching;
 /// Implements the distributed cache with one key of the store for each entry. A read compares the entry's expiry with
 /// the clock, so an expired entry is a miss at once. A lease deletes its key a little later.
 /// </summary>
+/// <remarks>A cache is no part of its caller's transaction, so each call of the store first leaves that.</remarks>
 internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistency reads, TimeProvider time, ILogger log)
     : IBufferDistributedCache
 {
@@ -88,7 +89,11 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
 
             // Encoded now: after a cancellation the caller may reuse its buffer, and the write goes on.
             CacheEntry entry = new(EntryLifetime.Of(options, now), Writer, value);
-            byte[] bytes = entry.Encode();
+
+            // A value that may come from an uncommitted write must not be served. Empty bytes are a miss, and make each
+            // HybridCache drop the key, also the one in this process. The removal of a tag is no such value.
+            bool isTag = key.StartsWith(LocalRemoval.TagPrefix, StringComparison.Ordinal);
+            byte[] bytes = TransactionReads.MayKnowUncommitted && !isTag ? [] : entry.Encode();
             long end = entry.Lifetime.End;
             await writes
                 .RunAsync(key, () => WriteAsync(stored, bytes, end, [], now, CancellationToken.None))
@@ -122,6 +127,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
         async Task DeleteAsync()
         {
             wasSent = true;
+            TransactionReads.Enter(null);
             await store.DeleteAsync(KeyRange.Single(stored), CancellationToken.None).ConfigureAwait(false);
         }
 
@@ -179,6 +185,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
     {
         byte[] stored = KeyOf(key);
         token.ThrowIfCancellationRequested();
+        TransactionReads.Enter(null);
         KeyValue? pair = await store.GetAsync(stored, reads, token).ConfigureAwait(false);
         long now = Now;
         return pair is not null && CacheEntry.Decode(pair.Value) is { } entry && now < entry.Lifetime.End
@@ -211,6 +218,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
         CancellationToken token
     )
     {
+        TransactionReads.Enter(null);
         for (int tries = 1; ; tries++)
         {
             long lease = await leases.TakeAsync(end, now, token).ConfigureAwait(false);

@@ -25,7 +25,14 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
         // twice leaves one copy.
         string key =
             $"{prefix}{Uri.EscapeDataString(friendlyName ?? "")}.{Convert.ToHexStringLower(SHA256.HashData(xml), 0, 16)}";
-        store.PutAsync(Encoding.UTF8.GetBytes(key), xml).GetAwaiter().GetResult();
+        PutAsync().GetAwaiter().GetResult();
+
+        async Task PutAsync()
+        {
+            // Any call of Protect may create a key, which must stay even if that caller's transaction does not.
+            TransactionReads.Enter(null);
+            await store.PutAsync(Encoding.UTF8.GetBytes(key), xml).ConfigureAwait(false);
+        }
     }
 
     /// <summary>

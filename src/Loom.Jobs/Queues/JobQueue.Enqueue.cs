@@ -228,7 +228,8 @@ public sealed partial class JobQueue
     private async ValueTask<bool> AddAsync(NewJob job, CancellationToken token)
     {
         Transaction add = JobWrites.AddIfFree(Keys, job);
-        if (job.HasOwnId || job.Record.OrderKey is not null || TransactionReads.Current is not null)
+        bool isInTransaction = TransactionReads.Current is not null || TransactionReads.IsInScope;
+        if (job.HasOwnId || job.Record.OrderKey is not null || isInTransaction)
         {
             return (await run(add, token).ConfigureAwait(false)).Succeeded;
         }

@@ -277,7 +277,7 @@ internal sealed class EverydayCallTests
         LoomMap<int, int> map = new(store, "m");
         string key = RecordKey("m", 1);
         Revision at = await map.PutAsync(1, 1, TimeSpan.FromMinutes(1));
-        TimeSpan never = Timeout.InfiniteTimeSpan;
+        TimeSpan never = TimeSpan.MaxValue;
         if (way == "conditional")
         {
             await (removes ? map.PutIfUnchangedAsync(1, 2, at, never) : map.PutIfUnchangedAsync(1, 2, at));
@@ -314,8 +314,8 @@ internal sealed class EverydayCallTests
         await map.PutAsync(1, 1, TimeSpan.FromMinutes(1));
         await store.PutAsync("plain", 1, TimeSpan.FromMinutes(1));
 
-        await map.PutAsync(1, 2, Timeout.InfiniteTimeSpan);
-        await store.PutAsync("plain", 2, Timeout.InfiniteTimeSpan);
+        await map.PutAsync(1, 2, TimeSpan.MaxValue);
+        await store.PutAsync("plain", 2, TimeSpan.MaxValue);
 
         await store.PassAsync(node, TimeSpan.FromMinutes(2));
         Assert.That(map.Get(1), Is.EqualTo(2));

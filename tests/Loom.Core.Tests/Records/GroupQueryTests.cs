@@ -67,7 +67,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
                     t.Put(people.Map, id, new User($"u{id}", 1));
                 }
 
-                return await (usesIndex ? people.ByAge.EqualTo(1) : people.Map.All()).CountAsync();
+                return await t.Query(usesIndex ? people.ByAge.EqualTo(1) : people.Map.All()).CountAsync();
             });
     }
 
@@ -85,7 +85,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
         {
             int n = await t.UpdateAsync<int>("n", old => old + 1);
             t.Put(people.Map, 10, new User(null, 2));
-            long seen = await people.ByAge.EqualTo(1).CountAsync();
+            long seen = await t.Query(people.ByAge.EqualTo(1)).CountAsync();
             if (n == 4 && !hasRivalWritten)
             {
                 hasRivalWritten = true;
@@ -124,7 +124,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
                 await t.Query(people.Map.InRange(10, 30)).DeleteAsync();
             }),
             Store.CommitAsync(async t =>
-                seen.Add((await t.UpdateAsync<int>("n", old => old + 1), await query.CountAsync()))
+                seen.Add((await t.UpdateAsync<int>("n", old => old + 1), await t.Query(query).CountAsync()))
             ),
         ];
         Held.SetResult();

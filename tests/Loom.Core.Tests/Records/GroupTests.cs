@@ -306,6 +306,39 @@ internal sealed class GroupTests : HotKeyFixture
     }
 
     [Test]
+    public async Task A_read_through_the_store_never_sees_the_write_of_another_caller_that_is_refused(
+        [Range(0, 2)] int way
+    )
+    {
+        LoomMap<int, int> prices = Store.Map<int, int>("prices");
+        List<long> cached = [];
+        Hold();
+        Task first = AddAsync("n");
+        Task refused = Store.CommitAsync(async t =>
+        {
+            t.Put("n", await t.GetAsync<int>("n") + 1, new LeaseId(4711));
+            t.Insert(prices, 1, 99);
+        });
+        Task reader = Store.CommitAsync(async t =>
+        {
+            t.Put("n", await t.GetAsync<int>("n") + 1);
+            cached.Add(
+                way switch
+                {
+                    0 => await prices.GetAsync(1),
+                    1 => prices.Get(1),
+                    _ => await prices.CountAsync(),
+                }
+            );
+        });
+        Held.SetResult();
+
+        await Task.WhenAll(first, reader);
+        await Assert.ThatAsync(() => refused, Refused(LoomErrorCode.LeaseNotFound));
+        Assert.That(cached, Is.Not.Empty.And.All.Zero);
+    }
+
+    [Test]
     public async Task The_store_stops_at_the_first_transaction_that_fails()
     {
         Transaction Put(string key, params Compare[] conditions) =>

@@ -11,17 +11,31 @@ internal sealed class LoadTests
 {
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_load_stores_all_records_with_their_entries_and_the_later_of_two_stays()
+    public async Task A_load_stores_all_records_with_their_entries()
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> users = store.Map<int, User>("users");
         LoomIndex<string, int, User> byEmail = users.AddIndex("email", user => user.Email!, unique: true);
 
-        long written = await users.LoadAsync([.. Users(2500), new User("last", 2400)], user => user.Age);
+        long written = await users.LoadAsync([.. Users(2500), new User("last", 2500)], user => user.Age);
 
         Assert.That(written, Is.EqualTo(2501));
-        Assert.That(await byEmail.CountAsync(), Is.EqualTo(2500));
-        Assert.That(await byEmail.EqualTo("last").KeysAsync(), Is.EqualTo(new[] { 2400 }));
+        Assert.That(await byEmail.CountAsync(), Is.EqualTo(2501));
+        Assert.That(await byEmail.EqualTo("last").KeysAsync(), Is.EqualTo(new[] { 2500 }));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_key_of_an_earlier_transaction_stops_the_load()
+    {
+        LoomMap<int, User> users = SuiteStore.Open().Map<int, User>("users");
+
+        await Assert.ThatAsync(
+            () => users.LoadAsync([.. Users(1000), new User("again", 7)], user => user.Age),
+            Throws.TypeOf<OutcomeUnknownException>().With.InnerException.TypeOf<ArgumentException>()
+        );
+
+        Assert.That((await users.GetAsync(7))!.Email, Is.EqualTo("u7"));
     }
 
     [Test]
@@ -51,7 +65,7 @@ internal sealed class LoadTests
         Assert.That(await users.CountAsync(), Is.Zero);
 
         await Assert.ThatAsync(
-            () => users.LoadAsync([.. Users(1500), new User("u1", 1500), .. Users(2000)], user => user.Age),
+            () => users.LoadAsync([.. Users(1500), new User("u1", 1500), .. Users(3500).Skip(1501)], user => user.Age),
             Throws
                 .TypeOf<OutcomeUnknownException>()
                 .With.Message.Contains("first 1,000 records are stored")

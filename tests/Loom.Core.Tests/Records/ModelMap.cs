@@ -32,8 +32,15 @@ internal sealed class ModelMap
     public static async Task<string[]> RunAsync(LoomTransaction t, Step[] steps)
     {
         List<string> seen = [];
+        HashSet<int> put = [];
         foreach (Step step in steps)
         {
+            // Without this read, Loom may refuse the second put of a key as a lost update.
+            if (step.PutKey is { } key && !put.Add(key) && step.ReadAgain is { } read)
+            {
+                await read(t);
+            }
+
             seen.Add(await step.Run(t));
         }
 
@@ -51,7 +58,7 @@ internal sealed class ModelMap
         return random.Next(100) switch
         {
             < 25 => Put(key, post),
-            < 35 => Write(t => _ = t.UpdateAsync(map, key, _ => post), () => model[key] = post),
+            < 35 => Put(key, post, t => _ = t.UpdateAsync(map, key, _ => post)),
             < 42 => Write(t => t.Delete(map, key), () => model.Remove(key)),
             < 44 => Write(
                 t => _ = t.Query(query).DeleteAsync(),
@@ -62,7 +69,7 @@ internal sealed class ModelMap
                 async _ => $"first {(await query.FirstOrDefaultAsync())?.Key ?? -1}",
                 () => $"first {expected.FirstOrDefault(-1)}"
             ),
-            _ => new(async _ => $"count {await query.CountAsync()}", () => $"count {expected.Count()}"),
+            _ => new(async t => $"count {await t.Query(query).CountAsync()}", () => $"count {expected.Count()}"),
         };
     }
 
@@ -92,7 +99,17 @@ internal sealed class ModelMap
             }
         );
 
-    private Step Put(int key, Post post) => Write(t => t.Put(map, key, post), () => model[key] = post);
+    private Step Put(int key, Post post) =>
+        Put(key, post, t => t.Put(map, key, post)) with
+        {
+            ReadAgain = t => t.GetAsync(map, key).AsTask(),
+        };
+
+    private Step Put(int key, Post post, Action<LoomTransaction> run) =>
+        Write(run, () => model[key] = post) with
+        {
+            PutKey = key,
+        };
 
     /// <summary>Returns a query, and a lazy sequence of the keys that it finds in the dictionary.</summary>
     private (LoomQuery<int, Post> Query, IEnumerable<int> Expected) DrawQuery(Random random)
@@ -117,5 +134,10 @@ internal sealed class ModelMap
 
     internal sealed record Post(int Topic, int[] Tags);
 
-    internal sealed record Step(Func<LoomTransaction, Task<string>> Run, Func<string> Replay);
+    internal sealed record Step(Func<LoomTransaction, Task<string>> Run, Func<string> Replay)
+    {
+        public int? PutKey { get; init; }
+
+        public Func<LoomTransaction, Task>? ReadAgain { get; init; }
+    }
 }

@@ -61,7 +61,10 @@ internal sealed class TypedStoreTests
         Assert.That(async () => await store.PutAsync("a", (Item?)null), Throws.ArgumentNullException);
         Assert.That(async () => await store.PutAsync("\ud800", 1), Throws.InstanceOf<ArgumentException>());
         Assert.That(async () => await store.PutAsync("a", 1, TimeSpan.Zero), Throws.InstanceOf<ArgumentException>());
-        Assert.That(async () => await store.PutAsync("a", 1, TimeSpan.MaxValue), Refused(LoomErrorCode.LeaseTooLong));
+        Assert.That(
+            async () => await store.PutAsync("a", 1, TimeSpan.MaxValue / 2),
+            Refused(LoomErrorCode.LeaseTooLong)
+        );
         Assert.That(store.Local().Status.Revision, Is.EqualTo(last));
     }
 

@@ -34,6 +34,12 @@ internal sealed class RandomTransactions : TypedWorkload
         {
             (StepKind kind, int key) = (random.GetItems(Kinds, 1)[0], random.Next(Keys));
             int number = kind is StepKind.Put or StepKind.Index ? random.Next(Groups) : random.Next(key + 1, Keys + 1);
+            if (kind == StepKind.Put && steps.Exists(step => step.Kind == StepKind.Put && step.Key == key))
+            {
+                // Without this read, Loom may refuse the second put as a lost update.
+                steps.Add(new Step(StepKind.Get, key, 0, []));
+            }
+
             steps.Add(new Step(kind, key, number, []));
             if (kind == StepKind.Get && random.Next(2) == 0)
             {

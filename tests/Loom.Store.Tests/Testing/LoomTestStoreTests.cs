@@ -70,7 +70,7 @@ internal sealed class LoomTestStoreTests
         await using LoomTestStore test = new(new LoomOptions { RequestTimeout = Texts.Timeout });
         LoomLock jobs = new(test.Store, "jobs");
         LockHandle hold = await jobs.AcquireAsync();
-        Task<LockHandle> waiter = jobs.AcquireAsync();
+        Task<LockHandle> waiter = test.Store.LockAsync("jobs", Timeout.InfiniteTimeSpan);
 
         // The waiter is still on its way into the queue when the clock begins to move.
         await test.AdvanceAsync(TimeSpan.FromMinutes(30));

@@ -119,6 +119,37 @@ internal sealed class HybridCacheTests
     }
 
     [Test]
+    public async Task A_transaction_can_use_the_cache_which_keeps_no_uncommitted_value()
+    {
+        await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(1, (loom, _) =>
+            loom.AddDistributedCache().Services.AddHybridCache()
+        );
+        await AllFollowAsync(fleet, 1);
+        ILoomReplica store = fleet.Get<ILoomReplica>();
+        HybridCache cache = fleet.Get<HybridCache>(0);
+        await store.PutAsync("rate", "5");
+
+        await store.CommitAsync(async t => t.Put("copy", await CachedAsync("rate")));
+        await Assert.ThatAsync(
+            () =>
+                store.CommitAsync(async t =>
+                {
+                    t.Put("price", "never committed");
+                    await CachedAsync("price");
+                    throw new FormatException();
+                }),
+            Throws.TypeOf<FormatException>()
+        );
+
+        Assert.That(await store.GetAsync<string>("copy"), Is.EqualTo("5"));
+        await Wait.UntilAsync(async () => await fleet.Get<IDistributedCache>(0).GetAsync("rate") is not null);
+        await Wait.UntilAsync(async () => await LookAsync(fleet, 0, "price") is null);
+
+        ValueTask<string?> CachedAsync(string key) =>
+            cache.GetOrCreateAsync(key, ct => store.GetAsync<string>(key, ct), Day);
+    }
+
+    [Test]
     public async Task Servers_use_the_same_lease_for_the_same_end()
     {
         await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(2, (loom, _) =>

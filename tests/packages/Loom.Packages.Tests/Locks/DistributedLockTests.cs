@@ -27,6 +27,21 @@ internal sealed class DistributedLockTests
     public async Task StopAsync() => await fleet.DisposeAsync();
 
     [Test]
+    public async Task The_caller_counts_as_the_holder_so_it_cannot_wait_for_itself([Values] bool blocks)
+    {
+        await using IDistributedSynchronizationHandle held = blocks
+            ? Here.AcquireLock("own")
+            : await Here.AcquireLockAsync("own");
+        LoomLock same = new(
+            fleet.Get<ILoomReplica>(0),
+            "locks/own",
+            new() { TimeToLive = TimeSpan.FromMilliseconds(50) }
+        );
+
+        await Assert.ThatAsync(() => same.AcquireAsync(), Throws.InvalidOperationException);
+    }
+
+    [Test]
     public async Task A_lock_that_is_held_is_refused_and_goes_to_the_waiter_when_it_is_released()
     {
         IDistributedSynchronizationHandle held = Here.TryAcquireLock("one")!;

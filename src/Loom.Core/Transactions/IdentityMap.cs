@@ -1,0 +1,218 @@
+namespace Loom.Store.Transactions;
+
+/// <summary>
+/// Holds the one object of each key that a run of a transaction's function has read or put, and finds the changes that
+/// the commit would lose (rule X2). The lock <see cref="TransactionReads.Gate"/> guards it.
+/// </summary>
+/// <remarks>
+/// It replaces no read: the caller reads and deserializes as always, and then exchanges the copy for the key's object.
+/// So conditions, rights and errors do not depend on it.
+/// </remarks>
+/// <param name="writes">The writes of the run. They tell whether a delete or a put of bytes has replaced an object.</param>
+internal sealed class IdentityMap(WriteList writes)
+{
+    /// <summary>Beyond this size, the read of a further key returns a copy that is not tracked.</summary>
+    public const int MaxBytes = 32 << 20;
+
+    /// <summary>The same limit for the records of queries. It is lower, so that a scan leaves room for single reads.</summary>
+    public const int MaxBytesOfQueries = MaxBytes / 2;
+
+    private const int OverheadBytes = 256;
+
+    private readonly Dictionary<KeyRange, Entry> entries = [];
+
+    // The key of each mutable object. An object has only one, or a change of one record would show in another.
+    private Dictionary<object, Entry>? owners;
+    private long bytes;
+    private bool hasUntrackedReads;
+
+    /// <summary>
+    /// The objects of the application that the function has put and then got back from a read, each as it was put. It
+    /// is null if there are none.
+    /// </summary>
+    public Dictionary<object, TrackedValue>? Lent { get; private set; }
+
+    /// <summary>Notes that the function reads a key, and returns the value that it is to get.</summary>
+    /// <param name="key">The key. Its bytes must not change.</param>
+    /// <param name="copy">The value that the read has deserialized, or null if the key does not exist.</param>
+    /// <param name="position">How many of the function's writes the read has seen.</param>
+    /// <param name="isQuery">Whether the read is a step of a loop. It then gets the key's object even if the loop has
+    /// put that after its start.</param>
+    public TrackedValue? Read(KeyRange key, TrackedValue? copy, int position, bool isQuery)
+    {
+        if (!entries.TryGetValue(key, out Entry? entry))
+        {
+            if (bytes >= (isQuery ? MaxBytesOfQueries : MaxBytes))
+            {
+                hasUntrackedReads = true;
+                return copy;
+            }
+
+            entry = Add(key, position);
+            bytes += OverheadBytes + key.Start.Length + (copy?.Bytes.Length ?? 0);
+        }
+
+        entry.UnusedReads++;
+        if (IsWrittenBetween(key, entry.Position, position))
+        {
+            Clear(entry);
+            entry.Position = position;
+        }
+
+        TrackedValue? known = copy is null ? null : entry.Find(copy);
+        bool isOutdated = position < entry.PutPosition || IsWrittenBetween(key, position, entry.Position);
+        if (isOutdated && (known is null || !isQuery))
+        {
+            return copy;
+        }
+
+        entry.IsPutUnread = false;
+        if (known is null)
+        {
+            Attach(entry, copy);
+        }
+        else if (known is { IsFromStore: false, MutableObject: { } lent })
+        {
+            Lent ??= new(ReferenceEqualityComparer.Instance);
+            Lent.TryAdd(lent, known);
+        }
+
+        return known ?? copy;
+    }
+
+    /// <summary>
+    /// Returns whether a put may discard the function's own earlier put of this key. That is so if the function holds
+    /// a second result from before that put, as in a transfer from an account to itself.
+    /// </summary>
+    public bool WouldLoseUpdate(KeyRange key, TrackedValue value) =>
+        entries.TryGetValue(key, out Entry? entry)
+        && entry.IsPutUnread
+        && (entry.UnusedReads > 0 || entry.MayHaveUntrackedReads)
+        && (value.MutableObject is null || value.MutableObject != entry.First?.MutableObject);
+
+    /// <summary>Makes a value that the function has put the object of its key.</summary>
+    /// <param name="key">The key. Its bytes must not change.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="position">The number of the function's writes, up to and with this put.</param>
+    public void Put(KeyRange key, TrackedValue value, int position)
+    {
+        Entry entry = entries.TryGetValue(key, out Entry? known) ? known : Add(key, position);
+        entry.UnusedReads = Math.Max(0, entry.UnusedReads - 1);
+        if (position < entry.PutPosition)
+        {
+            // An update has waited for its read, and a later put has replaced it meanwhile.
+            return;
+        }
+
+        Entry? owner = value.MutableObject is { } mutable ? owners?.GetValueOrDefault(mutable) : null;
+        value.IsFromStore = owner?.First is { IsFromStore: true };
+        Clear(entry);
+        entry.Position = position;
+        entry.PutPosition = position;
+        entry.IsPutUnread = true;
+        if (owner is not null && owner != entry)
+        {
+            // A record that is copied to a second key stays the object of its own key. But an object that the
+            // application fills again for each put moves on.
+            if (value.IsFromStore)
+            {
+                return;
+            }
+
+            Clear(owner);
+        }
+
+        Attach(entry, value);
+    }
+
+    /// <summary>Returns the error for the first object with a change that no put has stored, or null.</summary>
+    public InvalidOperationException? FindLostChange()
+    {
+        foreach ((KeyRange key, Entry entry) in entries)
+        {
+            for (TrackedValue? value = entry.First; value is not null; value = value.Next)
+            {
+                if (value.FindChange() is { } member && !IsWrittenBetween(key, entry.Position, writes.Count))
+                {
+                    return TransactionErrors.ChangedAndNotPut(key, member, wasPut: entry.PutPosition > 0);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private Entry Add(KeyRange key, int position)
+    {
+        Entry entry = new() { Position = position, MayHaveUntrackedReads = hasUntrackedReads };
+        entries.Add(key, entry);
+        return entry;
+    }
+
+    private void Attach(Entry entry, TrackedValue? value)
+    {
+        if (value is not { IsShareable: true })
+        {
+            return;
+        }
+
+        value.Next = entry.First;
+        entry.First = value;
+        if (value.MutableObject is { } mutable)
+        {
+            owners ??= new(ReferenceEqualityComparer.Instance);
+            owners[mutable] = entry;
+        }
+    }
+
+    private void Clear(Entry entry)
+    {
+        for (TrackedValue? value = entry.First; value is not null; value = value.Next)
+        {
+            if (value.MutableObject is { } mutable)
+            {
+                owners!.Remove(mutable);
+            }
+        }
+
+        entry.First = null;
+    }
+
+    private bool IsWrittenBetween(KeyRange key, int from, int to) =>
+        from < to && CountWrites(key, from) != CountWrites(key, to);
+
+    private int CountWrites(KeyRange key, int position) => OwnWrites.Within(key, writes.Near(key, position)).Length;
+
+    /// <summary>What the function has done with one key.</summary>
+    private sealed class Entry
+    {
+        /// <summary>The key's object, or null. A key that is read as several types has a list of them.</summary>
+        public TrackedValue? First { get; set; }
+
+        /// <summary>How many of the function's writes the key's object includes.</summary>
+        public int Position { get; set; }
+
+        /// <summary>The number of the function's writes up to and with its last put of this key, or 0.</summary>
+        public int PutPosition { get; set; }
+
+        /// <summary>By how many the reads of the key outnumber the puts that have followed them.</summary>
+        public int UnusedReads { get; set; }
+
+        /// <summary>Whether the function has put the key, and has not read that value since.</summary>
+        public bool IsPutUnread { get; set; }
+
+        /// <summary>Whether the map was full before it got this key, so that earlier reads may not have been counted.</summary>
+        public bool MayHaveUntrackedReads { get; init; }
+
+        public TrackedValue? Find(TrackedValue like)
+        {
+            TrackedValue? value = First;
+            while (value is not null && !value.HasTypeOf(like))
+            {
+                value = value.Next;
+            }
+
+            return value;
+        }
+    }
+}

@@ -1,0 +1,27 @@
+namespace Loom.Store.Transactions;
+
+/// <summary>A typed value that a transaction's function has read or put, as the <see cref="IdentityMap"/> holds it.</summary>
+internal abstract class TrackedValue
+{
+    /// <summary>The value if it is an object that the function can change, and otherwise null.</summary>
+    public abstract object? MutableObject { get; }
+
+    /// <summary>Whether later reads of the key may return this same value. A buffer may not, because callers reuse it.</summary>
+    public abstract bool IsShareable { get; }
+
+    /// <summary>The value's bytes at the time of its read or put.</summary>
+    public ReadOnlyMemory<byte> Bytes { get; init; }
+
+    /// <summary>Whether a read has created the value. Otherwise it is the application's, and may outlive the run.</summary>
+    public bool IsFromStore { get; set; }
+
+    /// <summary>The value of the same key that the function has read as another type, or null.</summary>
+    public TrackedValue? Next { get; set; }
+
+    /// <summary>Returns whether both values have the same declared type and format, so that one can replace the other.</summary>
+    public abstract bool HasTypeOf(TrackedValue other);
+
+    /// <summary>Compares the value with the state that it had when it was read or put.</summary>
+    /// <returns>What has changed, such as <c>Account.Balance</c>, or null if nothing has.</returns>
+    public abstract string? FindChange();
+}

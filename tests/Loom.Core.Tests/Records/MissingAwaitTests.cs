@@ -1,0 +1,83 @@
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Records;
+
+/// <summary>X2: a function that forgets to await a helper does not commit the other half of its writes.</summary>
+[OnEachStore]
+internal sealed class MissingAwaitTests
+{
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task A_read_that_is_under_way_fails_the_commit([Values] bool isQuery)
+    {
+        await using LoomStore inner = ImmediateNode.OpenStore(out _);
+        SlowReads store = new(inner);
+        Task forgotten = null!;
+
+        Task commit = store.CommitAsync(t =>
+        {
+            t.Put("ann", -80);
+            forgotten = isQuery ? t.Query(store.Map<int, int>("m").All()).KeysAsync() : AddAsync(t, "bob", 80);
+        });
+        await Assert.ThatAsync(() => commit, Throws.InvalidOperationException.With.Message.Contains("missing await"));
+        store.Response.SetResult();
+
+        await Assert.ThatAsync(() => forgotten, Throws.InvalidOperationException);
+        Assert.That(inner.RawKeys("ann"), Is.Empty);
+    }
+
+    /// <summary>Whether the forgotten helper ends in time depends on the store, and both outcomes are right.</summary>
+    [Test]
+    public async Task A_transfer_with_a_missing_await_is_whole_or_refused([Range(0, 2)] int way)
+    {
+        ILoomStore store = SuiteStore.Open();
+        Task forgotten = Task.CompletedTask;
+        Task commit = store.CommitAsync(async t =>
+        {
+            await (way == 0 ? AddAsync(t, "ann", -80) : Task.CompletedTask);
+            forgotten = way == 2 ? UpdateBothAsync(t) : AddAsync(t, "bob", 80);
+            await (way == 1 ? AddAsync(t, "ann", -80) : Task.CompletedTask);
+        });
+        await commit.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await forgotten.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        int moved = commit.Exception?.InnerException is InvalidOperationException ? 0 : 80;
+        Assert.That((await store.GetAsync<int>("ann"), await store.GetAsync<int>("bob")), Is.EqualTo((-moved, moved)));
+
+        static async Task UpdateBothAsync(LoomTransaction t)
+        {
+            await t.UpdateAsync<int>("ann", balance => balance - 80).ConfigureAwait(false);
+            await t.UpdateAsync<int>("bob", balance => balance + 80).ConfigureAwait(false);
+        }
+    }
+
+    [Test]
+    public async Task Helpers_that_are_awaited_together_all_count()
+    {
+        ILoomStore store = SuiteStore.Open();
+
+        await store.CommitAsync(t => Task.WhenAll(Enumerable.Range(0, 20).Select(i => AddAsync(t, $"n/{i}", 1))));
+
+        Assert.That(await store.ListAsync<int>("n/").CountAsync(), Is.EqualTo(20));
+    }
+
+    private static async Task AddAsync(LoomTransaction t, string key, int amount) =>
+        t.Put(key, await t.GetAsync<int>(key).ConfigureAwait(false) + amount);
+
+    private sealed class SlowReads(ILoomReplica inner) : ForwardingStore(inner)
+    {
+        public TaskCompletionSource Response { get; } = new();
+
+        public override async ValueTask<RangeResult> RangeAsync(
+            RangeQuery query,
+            ReadConsistency consistency,
+            CancellationToken cancellationToken = default
+        )
+        {
+            await Response.Task;
+            return await base.RangeAsync(query, consistency, cancellationToken);
+        }
+    }
+}
