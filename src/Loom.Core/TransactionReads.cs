@@ -347,6 +347,17 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             ? InheritAsync(KeyRange.Single(key.ToArray()), pair, at ?? Begin(source))
             : GetAsync(source, key, at);
 
+    /// <summary>
+    /// Returns a key that the transaction has read from the store, if its value is cached and no write can have changed it
+    /// since. Otherwise it returns null. Call it under <see cref="Gate"/>.
+    /// </summary>
+    public KeyValue? RecallUnwritten(KeyRange key) =>
+        planned.IsCompleted
+        && Set.Recall(key) is [{ } pair]
+        && OwnWrites.Within(key, Writes.Near(key, Writes.Count)) is []
+            ? pair
+            : null;
+
     /// <summary>Reads one key, and caches its value, because a put of that key will need the old value again.</summary>
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
     /// <param name="key">The key.</param>
@@ -834,7 +845,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     private async ValueTask<RangeResult[]> FetchOutsideAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         // Leave the run for this call, or the store would redirect the read back here.
-        Enter(null);
+        Running.Value = null;
         return at.IsSynchronous
             ? Array.ConvertAll(queries, ((ILoomLocalStore)source).Range)
             : await RangeBatch.ReadAsync(source, queries, ReadConsistency.Local, ct).ConfigureAwait(false);

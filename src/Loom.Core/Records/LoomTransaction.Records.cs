@@ -277,8 +277,39 @@ public sealed partial class LoomTransaction
         NewRecord next = map.Prepare(id, value, BasisOf(name));
         lock (Reads.Gate)
         {
-            Write(map, id, next, lease);
+            if (!TryUpdateAtOnce(map, id, name, next, lease))
+            {
+                Write(map, id, next, lease);
+            }
+
             NotePut(KeyRange.Single(name), new TrackedRecord<TValue>(value, map.Serializer) { Bytes = next.Bytes });
+        }
+    }
+
+    /// <summary>Adds the usual update, whose old record the run still has, without the cost of a second read.</summary>
+    private bool TryUpdateAtOnce<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        string id,
+        byte[] key,
+        NewRecord next,
+        LeaseId? lease
+    )
+    {
+        if (map.Version != 1 || next.Basis == 0 || Reads.RecallUnwritten(KeyRange.Single(key)) is not { } old)
+        {
+            return false;
+        }
+
+        try
+        {
+            NoteWrite(map.Indexes);
+            Add(map.WriteOf(id, next, lease, old));
+            return true;
+        }
+        catch (LoomException)
+        {
+            // The planned write meets the same error, and makes the whole commit fail with it.
+            return false;
         }
     }
 

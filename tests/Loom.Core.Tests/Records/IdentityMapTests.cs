@@ -316,7 +316,7 @@ internal sealed class IdentityMapTests
         Assert.That(kept, Is.EqualTo(80));
     }
 
-    private static SubstringConstraint Advises(string text) =>
+    private static ContainsConstraint Advises(string text) =>
         Throws.InvalidOperationException.With.Message.Contains(text);
 
     private async Task<int?> BalanceAsync(int id) => (await accounts.GetAsync(id))?.Balance;
