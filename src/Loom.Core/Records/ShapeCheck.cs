@@ -28,19 +28,13 @@ internal sealed class ShapeCheck(string map, MapShape own)
     public void Compare(ILoomLocalStore store, ShapeUse use)
     {
         StoreHistory history = store.History;
-        TransactionReads? caller = TransactionReads.Current;
-        TransactionReads.Enter(null);
         try
         {
-            _ = Decide(store.Range(query), use, history);
+            _ = Decide(TransactionReads.RangeOutside(store, query), use, history);
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
             Skip(history);
-        }
-        finally
-        {
-            TransactionReads.Enter(caller);
         }
     }
 
