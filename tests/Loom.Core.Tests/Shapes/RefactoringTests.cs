@@ -57,17 +57,46 @@ internal sealed class RefactoringTests
             IServer[] servers = Array.ConvertAll(releases, one => one.Start(test.StartProcess().Store));
             await Task.WhenAll(servers.Select(one => one.BuildIndexAsync()));
             using CancellationTokenSource stop = new();
-            Task feeding = Task.WhenAll(servers.Select(one => one.FeedAsync(target, stop.Token)));
+            Task feeding = Task.WhenAll(servers.Select(one => one.FeedAsync(target, new(), stop.Token)));
             for (int step = 0; step < 8; step++)
             {
                 await WriteAsync(servers[step % servers.Length], random.Next(3));
                 await Task.WhenAll(servers.Select(CompareAsync));
             }
 
-            await Wait.UntilAsync(() => acknowledged.All(target.Contains), "the target equals the map");
+            await AdvanceUntilAsync(() => IsFed() || (servers.Length == 1 && AsksForOption()));
+            await stop.CancelAsync();
+            await feeding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!IsFed())
+            {
+                await FollowAdviceAsync(servers[0]);
+            }
+        }
+
+        private bool IsFed() => acknowledged.All(target.Contains);
+
+        private bool AsksForOption() =>
+            test.Store.Local()
+                .Get<string>("loom/subscriptions/m/feed/.state")
+                ?.Contains(nameof(SubscriptionOptions.IgnoresUnknownMembers), StringComparison.Ordinal) == true;
+
+        /// <summary>No process is left that knows all stored members, so the subscription waits until it is told to go on.</summary>
+        private async Task FollowAdviceAsync(IServer server)
+        {
+            using CancellationTokenSource stop = new();
+            Task feeding = server.FeedAsync(target, new() { IgnoresUnknownMembers = true }, stop.Token);
+            await AdvanceUntilAsync(IsFed);
             await stop.CancelAsync();
             await feeding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        /// <summary>Moves the clock, because a process that gives way pauses before it stands again.</summary>
+        private Task AdvanceUntilAsync(Func<bool> condition) =>
+            Wait.UntilAsync(async () =>
+            {
+                await test.AdvanceAsync(TimeSpan.FromSeconds(condition() ? 0 : 5));
+                return condition();
+            });
 
         private async Task WriteAsync(IServer server, int id)
         {

@@ -25,7 +25,7 @@ internal interface IServer
     /// <summary>Counts the records with a number, by an index if the release has one.</summary>
     Task<long> CountAsync(int number);
 
-    Task FeedAsync(ConcurrentDictionary<int, int> target, CancellationToken stop);
+    Task FeedAsync(ConcurrentDictionary<int, int> target, SubscriptionOptions options, CancellationToken stop);
 }
 
 internal sealed record Release<TKey, T>(Func<int, TKey> KeyOf, Func<int, T> Make, Expression<Func<T, int>> Read)
@@ -91,10 +91,14 @@ internal sealed record Release<TKey, T>(Func<int, TKey> KeyOf, Func<int, T> Make
         public async Task<long> CountAsync(int number) =>
             await (index?.EqualTo(number) ?? map.All().Where(one => read(one) == number)).CountAsync();
 
-        public Task FeedAsync(ConcurrentDictionary<int, int> target, CancellationToken stop)
+        public Task FeedAsync(
+            ConcurrentDictionary<int, int> target,
+            SubscriptionOptions options,
+            CancellationToken stop
+        )
         {
             rows = target;
-            return RunAsync(stop);
+            return RunAsync(options, stop);
         }
 
         public override Task<string?> GetPositionAsync(CancellationToken cancellationToken) =>
