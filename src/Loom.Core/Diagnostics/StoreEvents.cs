@@ -55,6 +55,7 @@ internal static class StoreEvents
     public static readonly EventId SubscriptionCopies = new(3045, nameof(SubscriptionCopies));
     public static readonly EventId SubscriptionSkips = new(3046, nameof(SubscriptionSkips));
     public static readonly EventId SubscriptionBegins = new(3047, nameof(SubscriptionBegins));
+    public static readonly EventId MapIsReadOnly = new(3048, nameof(MapIsReadOnly));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));
     public static readonly EventId Erased = new(3052, nameof(Erased));

@@ -1,3 +1,4 @@
+using Loom.Store.Diagnostics;
 using Loom.Store.Records;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -69,7 +70,15 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
     {
         try
         {
-            await map.Shape.CheckStartAsync(store, ct).ConfigureAwait(false);
+            if (await map.Shape.CheckStartAsync(store, ct).ConfigureAwait(false) is { } refusal)
+            {
+                log?.LogWarning(
+                    StoreEvents.MapIsReadOnly,
+                    "This application can read the map {Map}, but each put will fail: {Message}",
+                    map.Name,
+                    refusal.Message
+                );
+            }
         }
         catch (Exception error)
             when (error is ObjectDisposedException or LoomException { Code: not LoomErrorCode.ShapeMismatch })

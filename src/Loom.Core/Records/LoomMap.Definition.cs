@@ -21,21 +21,37 @@ public partial class LoomMap<TKey, TValue>
 
     /// <summary>
     /// Sets the version of the records that this object writes. Without this call it is 1. Call it before the first
-    /// read or write. A map cannot read, replace or delete a record of a higher version (OutdatedMap). So
+    /// read or write, and then <see cref="ReadVersion"/> for each older version.
+    /// A map cannot read, replace or delete a record of a higher version (OutdatedMap). So
     /// while servers of the old version run, call <see cref="KeepWritingVersion"/> too.
     /// </summary>
     /// <param name="version">2 or more.</param>
-    /// <param name="upgrade">
-    /// Gets the version and the serializer's bytes of an older record, and returns its value. It runs at each read, and
-    /// the record stays as it is. It must depend on its arguments alone, and keep all indexed values. The
-    /// bytes are valid only during the call. Its exception becomes UnreadableRecord.
-    /// </param>
     /// <exception cref="InvalidOperationException">This object has written already, or has a version.</exception>
-    public void SetVersion(int version, Func<int, ReadOnlyMemory<byte>, TValue> upgrade)
+    public void SetVersion(int version)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(version, 2);
+        Layout.SetVersion(version);
+    }
+
+    /// <summary>
+    /// Says how to read the records of an older version. Call it after <see cref="SetVersion"/>, once for each version that the
+    /// map has had. The old class must have all members that those records store, or the map fails with ShapeMismatch.
+    /// </summary>
+    /// <param name="version">The older version.</param>
+    /// <param name="serializer">The serializer that has written it, such as <c>LoomSerializer.Json&lt;CustomerV1&gt;()</c>.</param>
+    /// <param name="upgrade">
+    /// Converts an old value. It runs at each read, and the record stays as it is. It must depend on its argument alone, and keep
+    /// all indexed values. Its exception becomes UnreadableRecord.
+    /// </param>
+    /// <exception cref="InvalidOperationException">
+    /// This object has no higher version, has written already, or reads this version already.
+    /// </exception>
+    public void ReadVersion<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TOld, TValue> upgrade)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
+        ArgumentNullException.ThrowIfNull(serializer);
         ArgumentNullException.ThrowIfNull(upgrade);
-        Layout.SetVersion(version, upgrade);
+        Layout.ReadVersion(new(version, bytes => upgrade(serializer.Deserialize(bytes)), serializer as IHasShape));
     }
 
     /// <summary>

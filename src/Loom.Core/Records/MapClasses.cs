@@ -9,20 +9,41 @@ internal interface IHasShape
     ValueShape Shape { get; }
 }
 
+/// <summary>The class that reads an older version. They form a linked list, because that is compared by value.</summary>
+internal sealed record ReadClass(int Version, ValueShape? Records, ReadClass? Next)
+{
+    public ReadClass? Find(int version) => version == Version ? this : Next?.Find(version);
+}
+
 /// <summary>What one map object reads and writes. Map objects for which this is equal need only one check in a process.</summary>
 /// <param name="Key">The type of the keys.</param>
 /// <param name="Version">The version of the map.</param>
 /// <param name="Records">The shape of that version, or null if Loom does not know the serializer.</param>
 /// <param name="OlderVersion">The version of <c>KeepWritingVersion</c>, if there is one.</param>
 /// <param name="OlderRecords">The shape of that version.</param>
+/// <param name="Upgrades">The classes of <c>ReadVersion</c>.</param>
 internal sealed record MapClasses(
     Type Key,
     int Version,
     ValueShape? Records,
     int? OlderVersion,
-    ValueShape? OlderRecords
+    ValueShape? OlderRecords,
+    ReadClass? Upgrades
 )
 {
+    /// <summary>Throws ShapeMismatch unless each older version that was ever written has a class that reads it whole.</summary>
+    public void RequireUpgrades(MapShape stored, string map)
+    {
+        foreach ((int version, ValueShape records) in stored.Versions.Where(one => one.Key < Version))
+        {
+            ReadClass reader = Upgrades?.Find(version) ?? throw ShapeErrors.NoUpgrade(map, version);
+            if (reader.Records is { } own)
+            {
+                new ShapeRules(records, own, new(map, own.Format, nextVersion: null), writes: false).CheckWhole();
+            }
+        }
+    }
+
     public MapShape ToShape()
     {
         SortedDictionary<int, ValueShape> versions = [];

@@ -80,7 +80,7 @@ internal sealed partial class MapLayout<TKey, TValue>
     /// </summary>
     public bool HasVersions { get; set; }
 
-    public void SetVersion(int version, Func<int, ReadOnlyMemory<byte>, TValue> upgrade)
+    public void SetVersion(int version)
     {
         lock (gate)
         {
@@ -91,8 +91,24 @@ internal sealed partial class MapLayout<TKey, TValue>
                 );
             }
 
-            format = format with { Version = version, Upgrade = upgrade };
+            format = format with { Version = version };
             Indexes.Version = version;
+            Shape.Reset();
+        }
+    }
+
+    public void ReadVersion(RecordFormat<TValue>.Upgrade upgrade)
+    {
+        lock (gate)
+        {
+            if (Indexes.IsFixed || upgrade.Version >= Version || format.UpgradeOf(upgrade.Version) is not null)
+            {
+                throw new InvalidOperationException(
+                    $"The map '{Name}' cannot read version {upgrade.Version}. Call SetVersion with a higher version first. Then call ReadVersion once for each older version, before the first write."
+                );
+            }
+
+            format = format with { Upgrades = [.. format.Upgrades, upgrade] };
             Shape.Reset();
         }
     }
@@ -206,6 +222,9 @@ internal sealed partial class MapLayout<TKey, TValue>
             Version,
             (format.Serializer as IHasShape)?.Shape,
             format.Older?.Version,
-            format.Older?.Class?.Shape
+            format.Older?.Class?.Shape,
+            format.Upgrades.Aggregate(default(ReadClass), static (rest, one) =>
+                new(one.Version, one.Class?.Shape, rest)
+            )
         );
 }

@@ -12,10 +12,13 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
     /// <summary>The version of <typeparamref name="TValue"/>, and the highest that the map reads.</summary>
     public int Version { get; init; } = 1;
 
-    public Func<int, ReadOnlyMemory<byte>, TValue>? Upgrade { get; init; }
+    /// <summary>How the map reads each older version.</summary>
+    public Upgrade[] Upgrades { get; init; } = [];
 
     /// <summary>The version that the map writes while old servers still run, or null if it writes its own.</summary>
     public OlderVersion? Older { get; init; }
+
+    public Upgrade? UpgradeOf(int version) => Array.Find(Upgrades, one => one.Version == version);
 
     public TValue Read(KeyName key, ReadOnlyMemory<byte> stored)
     {
@@ -68,13 +71,19 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
     {
         try
         {
-            return Upgrade!(version, bytes) ?? throw new FormatException("The upgrade function returned null.");
+            Upgrade upgrade = UpgradeOf(version)
+                ?? throw new FormatException(
+                    $"It has version {version}, for which the map has not called ReadVersion."
+                );
+            return upgrade.Read(bytes) ?? throw new FormatException("The upgrade function returned null.");
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             throw TypedErrors.Unreadable(key, typeof(TValue), exception);
         }
     }
+
+    internal sealed record Upgrade(int Version, Func<ReadOnlyMemory<byte>, TValue> Read, IHasShape? Class);
 
     internal sealed record OlderVersion(
         int Version,

@@ -8,11 +8,12 @@ namespace Loom.Store.Records;
 /// Once the stored shape includes the classes, the result holds for good, because each later class is compared with them. A class
 /// that has only read is not in the shape, so its result expires. A refusal is never remembered.
 /// </remarks>
-internal sealed class ShapeCheck(string map, MapShape own)
+internal sealed class ShapeCheck(string map, MapClasses classes)
 {
     private const int MaxRaces = 32;
     private const long RecheckMilliseconds = 10_000;
 
+    private readonly MapShape own = classes.ToShape();
     private readonly Lock gate = new();
     private readonly RangeQuery query = StoredShape.Query(new MapKeys(map).Records);
     private volatile Result? last;
@@ -84,6 +85,22 @@ internal sealed class ShapeCheck(string map, MapShape own)
         }
     }
 
+    /// <summary>Returns the error with which a write would be refused, or null. It changes nothing.</summary>
+    public async Task<LoomException?> PreviewWriteAsync(ILoomStore store, CancellationToken ct)
+    {
+        StoreHistory history = store.History;
+        RangeResult read = await store.RangeAsync(query, ReadConsistency.Local, ct).ConfigureAwait(false);
+        try
+        {
+            _ = Decide(read, ShapeUse.Write, history);
+            return null;
+        }
+        catch (LoomException refusal)
+        {
+            return refusal;
+        }
+    }
+
     /// <summary>Applies the rules to a stored shape. Returns the change of it that must come before a write, or else null.</summary>
     private Transaction? Decide(RangeResult read, ShapeUse use, StoreHistory history)
     {
@@ -95,9 +112,14 @@ internal sealed class ShapeCheck(string map, MapShape own)
 
         ReadOnlyMemory<byte> bytes = read.KeyValues is [var only] ? only.Value : default;
         MapShape? stored = bytes.IsEmpty ? null : MapShape.Read(bytes.Span) ?? throw ShapeErrors.Unreadable(map);
+        if (stored is not null)
+        {
+            classes.RequireUpgrades(stored, map);
+        }
+
         if (own.MergeInto(stored, map, writes: use == ShapeUse.Write) is not { } union)
         {
-            last = new(ShapeUse.Write, history, Until: null);
+            last = new(use == ShapeUse.Write ? use : ShapeUse.ReadRecord, history, Until: null);
             return null;
         }
 

@@ -71,14 +71,23 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
             );
 
     /// <summary>Checks for a host that starts. Its replica may be far behind, so this waits until the cluster answers.</summary>
-    public Task CheckStartAsync(ILoomStore store, CancellationToken ct) =>
-        isEnabled
-            ? RetryAsync(
-                () => CheckOf(store).CompareAsync(store, ShapeUse.UseKeys, ReadConsistency.Linearizable, ct),
+    /// <returns>The error that a write would get, or null. It is not thrown, because the host may only read.</returns>
+    public async Task<LoomException?> CheckStartAsync(ILoomStore store, CancellationToken ct)
+    {
+        if (!isEnabled)
+        {
+            return null;
+        }
+
+        ShapeCheck check = CheckOf(store);
+        await RetryAsync(
+                () => check.CompareAsync(store, ShapeUse.UseKeys, ReadConsistency.Linearizable, ct),
                 error => error.IsTransient ? RetryAfter : null,
                 ct
             )
-            : Task.CompletedTask;
+            .ConfigureAwait(false);
+        return await check.PreviewWriteAsync(store, ct).ConfigureAwait(false);
+    }
 
     /// <summary>Adds the classes to the stored shape, or throws ShapeMismatch. Call it before a put that <see cref="Allows"/> does not allow.</summary>
     /// <param name="store">The store.</param>
@@ -120,7 +129,7 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
                 all.Clear();
             }
 
-            check = all.GetOrAdd((map, classes), new ShapeCheck(map, classes.ToShape()));
+            check = all.GetOrAdd((map, classes), new ShapeCheck(map, classes));
         }
 
         last = new(store, check);

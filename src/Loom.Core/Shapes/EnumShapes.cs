@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text.Json;
+
 namespace Loom.Store.Shapes;
 
 /// <summary>Describes enums, for keys and for each serializer.</summary>
@@ -15,7 +18,10 @@ internal static class EnumShapes
             .. from name in Enum.GetNames(type)
             group name by store((Enum)Enum.Parse(type, name)) into same
             from one in CasesOf(same.Key.Text, same.Key.IsNumber, [.. same])
-            select one,
+            select one with
+            {
+                Defaults = same.Key.IsNumber ? null : FlagsOf((Enum)Enum.Parse(type, same.First()), store),
+            },
         ];
         string form = Array.Exists(cases, one => one.Meanings is not null)
             ? ShapeForms.EnumByNumber
@@ -28,4 +34,20 @@ internal static class EnumShapes
         isNumber
             ? [new(stored) { Meanings = names }]
             : (names.Contains(stored) ? names : [stored]).Select(name => new MemberShape(name));
+
+    /// <summary>Returns the stored names of the single flags in a value as a JSON text, or null if the enum has no flags.</summary>
+    private static string[]? FlagsOf(Enum value, Func<Enum, (string Text, bool IsNumber)> store)
+    {
+        Type type = value.GetType();
+        IEnumerable<string> flags =
+            from name in Enum.GetNames(type)
+            let flag = (Enum)Enum.Parse(type, name)
+            where
+                Int128.IsPow2(Int128.Abs(Int128.Parse(flag.ToString("D"), CultureInfo.InvariantCulture)))
+                && value.HasFlag(flag)
+            select store(flag).Text;
+        return type.IsDefined(typeof(FlagsAttribute), inherit: false)
+            ? [$"\"{JsonEncodedText.Encode(string.Join(" | ", flags.Distinct().Order(StringComparer.Ordinal)))}\""]
+            : null;
+    }
 }

@@ -93,6 +93,8 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
         string form =
             contract.KeyType is not null ? ShapeForms.Dictionary
             : Collections.IsUnorderedType(contract.Type) ? ShapeForms.Set
+            : TypeFacts.IsOfRuntime(contract.Type) && !contract.Type.IsArray && Collections.IsStack(contract.Type)
+                ? ShapeForms.Stack
             : ShapeForms.List;
         return new([form])
         {
@@ -141,7 +143,7 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
                 Type = PositionOf(held),
                 Source = member.AttributeProvider as MemberInfo,
                 IsRequired = !hasDefault,
-                Default = value,
+                Defaults = value is null ? null : [value],
                 MayBeMissing = IsLeftOut(member, value),
             };
         });

@@ -13,8 +13,6 @@ namespace Loom.Store.Shapes;
 /// <param name="state">Its stored members.</param>
 internal sealed class SampleObjects(JsonTypeInfo owner, JsonPropertyInfo[] state)
 {
-    private const int MaxDefaultChars = 200;
-
     /// <summary>Two objects, each read from a record that has only the required members. They are null if the class refuses that.</summary>
     private object?[] Smallest => field ??= [TryRead(one => one.IsRequired), TryRead(one => one.IsRequired)];
 
@@ -44,8 +42,11 @@ internal sealed class SampleObjects(JsonTypeInfo owner, JsonPropertyInfo[] state
             JsonElement read = JsonSerializer.SerializeToElement(value, held);
             bool isConstant =
                 JsonElement.DeepEquals(read, JsonSerializer.SerializeToElement(member.Get(second), held))
-                && !MayComeFromClock(value, member);
-            json = isConstant ? Shorten(TextOf(read)) : null;
+                && (
+                    !MayComeFromClock(read)
+                    || member.AttributeProvider?.IsDefined(typeof(DefaultValueAttribute), inherit: false) == true
+                );
+            json = isConstant && read.GetRawText() is { Length: <= DefaultValues.MaxChars } text ? text : null;
             return isConstant;
         }
         catch (Exception refusal) when (refusal is not OutOfMemoryException)
@@ -125,40 +126,55 @@ internal sealed class SampleObjects(JsonTypeInfo owner, JsonPropertyInfo[] state
         return fields.Where((field, i) => !Equals(before[i], field.Field.GetValue(sample))).FirstOrDefault();
     }
 
-    /// <summary>Two reads cannot tell <c>DateTime.Today</c> from a constant. So a date counts only at the ends of its range, or if it is declared.</summary>
-    private static bool MayComeFromClock(object? value, JsonPropertyInfo member)
-    {
-        int? year = (value as DateTime?)?.Year ?? (value as DateTimeOffset?)?.Year ?? (value as DateOnly?)?.Year;
-        return year is > 1970 and < 9999
-            && member.AttributeProvider?.IsDefined(typeof(DefaultValueAttribute), inherit: false) != true;
-    }
-
-    /// <summary>Returns JSON without the members of objects. Those have defaults of their own, and may become more.</summary>
-    private static string TextOf(JsonElement value) =>
+    /// <summary>
+    /// Two reads cannot tell <c>DateTime.Today</c> or the Unix time from a constant. So a date or a number of that size must be
+    /// declared, unless it is an end of its range.
+    /// </summary>
+    private static bool MayComeFromClock(JsonElement value) =>
         value.ValueKind switch
         {
-            JsonValueKind.Object => "{}",
-            JsonValueKind.Array => $"[{string.Join(',', value.EnumerateArray().Select(TextOf))}]",
-
-            // The encoders of two services may escape the same text differently.
-            JsonValueKind.String => $"\"{JsonEncodedText.Encode(value.GetString()!)}\"",
-            _ => value.GetRawText(),
+            JsonValueKind.Object => value.EnumerateObject().Any(member => MayComeFromClock(member.Value)),
+            JsonValueKind.Array => value.EnumerateArray().Any(MayComeFromClock),
+            JsonValueKind.String => value.TryGetDateTime(out DateTime date) && date.Year is > 1970 and < 9999,
+            JsonValueKind.Number => value.TryGetInt64(out long number)
+                && number is (> 1_700_000_000 and < int.MaxValue) or (> 1_700_000_000_000 and < 1000L * int.MaxValue),
+            _ => false,
         };
 
-    private static string Shorten(string text) => text[..Math.Min(text.Length, MaxDefaultChars)];
+    /// <summary>Builds an object as a read does, but without converters, because that of a value object refuses an empty value.</summary>
+    private object ReadFields(IEnumerable<JsonPropertyInfo> members)
+    {
+        object sample = owner.CreateObject!();
+        owner.OnDeserializing?.Invoke(sample);
+        foreach (JsonPropertyInfo member in members)
+        {
+            member.Set!(sample, MemberDefaults.ZeroOf(member.PropertyType));
+        }
+
+        owner.OnDeserialized?.Invoke(sample);
+        return sample;
+    }
 
     private object? TryRead(Func<JsonPropertyInfo, bool> isPresent)
     {
+        JsonPropertyInfo[] members =
+        [
+            .. owner.Properties.Where(one => one.IsRequired || (state.Contains(one) && isPresent(one))),
+        ];
+        return Try(() => MemberDefaults.ReadSample(owner, members))
+            ?? (owner.CreateObject is null ? null : Try(() => ReadFields(members)));
+    }
+
+    private static object? Try(Func<object> read)
+    {
         try
         {
-            return MemberDefaults.ReadSample(
-                owner,
-                owner.Properties.Where(one => one.IsRequired || (state.Contains(one) && isPresent(one)))
-            );
+            return read();
         }
         catch (Exception refusal) when (refusal is not OutOfMemoryException)
         {
             // The application's constructor or converter refuses an empty value, with an exception of its choice.
+            ReadMembers.Clear();
             return null;
         }
     }

@@ -6,18 +6,24 @@ namespace Loom.Store.Shapes;
 /// <summary>Creates the errors for a class that does not fit its map. <c>RefactoringTests</c> follows each piece of advice.</summary>
 /// <param name="map">The name of the map.</param>
 /// <param name="format">The <see cref="ValueShape.Format"/> of the class.</param>
-/// <param name="nextVersion">The first version that the map has not used.</param>
-internal sealed class ShapeErrors(string map, string format, int nextVersion)
+/// <param name="nextVersion">The first version that the map has not used, or null if the class only reads an older one.</param>
+internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 {
     private string Convert =>
-        format == ValueShape.KeyText
-            ? "give the map another name, and copy the records into it"
-            : $"keep the old class, and convert its records with SetVersion({nextVersion}, ...) and KeepWritingVersion";
+        format == ValueShape.KeyText ? "give the map another name, and copy the records into it"
+        : nextVersion is null ? "give ReadVersion a copy of the class as it was, with copies of the classes in it"
+        : $"keep the old class, and convert its records with SetVersion({nextVersion}), ReadVersion and KeepWritingVersion";
 
     public static LoomException Unreadable(string map) =>
         new(
             LoomErrorCode.ShapeMismatch,
             $"The stored shape of the map '{map}' cannot be read. Nothing was applied. Drop it with `loom map drop-shape`. The next write then stores the shape of its class."
+        );
+
+    public static LoomException NoUpgrade(string map, int version) =>
+        new(
+            LoomErrorCode.ShapeMismatch,
+            $"The map '{map}' may have records of version {version}, which this process cannot read. Nothing was applied. Call ReadVersion({version}, ...) with the class that wrote them (docs/embed/changing-types.md)."
         );
 
     public static LoomException TooLarge() =>
@@ -56,9 +62,27 @@ internal sealed class ShapeErrors(string map, string format, int nextVersion)
         string renames = string.Concat(candidates.Take(3).Select(one => RenameOf(place, lost, one)));
         return Refuse(
             cause,
-            $"{renames}If its value has moved or has another type, {Convert}. Only if you no longer need its values, {Removal(place, lost)}"
+            $"{renames}If its value has moved or has another type, {Convert}. If another service uses it, add it to this class too. Only if no one needs its values, {Removal(place, lost)}"
         );
     }
+
+    public LoomException Removed(SharedPlace place, MemberShape lost) =>
+        Refuse(
+            $"stores {ShapePath.Member(place.Path, lost.Name)}, which {NameOf(place)} lacks",
+            $"Add it again if another service uses it, or until each record has its value in the member that replaces it. Only if no one needs its values, {Removal(place, lost)}"
+        );
+
+    public LoomException NoLongerRead(SharedPlace place, MemberShape lost) =>
+        Refuse(
+            $"stores {ShapePath.Member(place.Path, lost.Name)}, which {NameOf(place)} still has but would not read. It is computed or ignored, or the serializer cannot see it",
+            $"Make it a public property with a setter. Only if no one needs its stored values, {Removal(place, lost)}"
+        );
+
+    public LoomException OtherFlags(SharedPlace place, string name, string stored) =>
+        Refuse(
+            $"stores the flags {stored} of {NameOf(place)} as {name}, which this process would read as other flags",
+            $"Keep {name} as it was, and give the new combination a new name"
+        );
 
     public LoomException Renumbered(SharedPlace place, string name, string stored, string own) =>
         Refuse(
@@ -84,12 +108,12 @@ internal sealed class ShapeErrors(string map, string format, int nextVersion)
     public LoomException NoDefault(SharedPlace place, MemberShape member) =>
         Refuse(
             $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get another value at each read",
-            $"Give it one, such as `= default`, in its declaration and without `required`. Set a new id or the time where you create the object. Or {Convert}"
+            $"Give it one, such as `= default`, in its declaration and without `required`. Set a new id or the time where you create the object. A fixed date, or a number that looks like a Unix time, also needs [DefaultValue]. Or {Convert}"
         );
 
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>
         Refuse(
-            $"may have records without {NameOf(place, member)}. They are read as {stored}, and this process would read {member.Default}",
+            $"may have records without {NameOf(place, member)}. They are read as {stored}, and this process would read {member.Defaults![0]}",
             $"Keep the default {stored}, and set the new value where you create the object. Or {Convert}"
         );
 

@@ -8,6 +8,7 @@ internal static class ShapeForms
     public const string Object = "object";
     public const string AbstractObject = "abstract object";
     public const string List = "list";
+    public const string Stack = "stack";
     public const string Set = "set";
     public const string Dictionary = "dictionary";
     public const string EnumByName = "enum by name";

@@ -1,9 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Values;
+
 namespace Loom.Store.Shapes;
 
 /// <summary>Decides whether a class may use records of a stored shape (rule X8).</summary>
 /// <remarks>
-/// A rollback must never be refused. So each rule objects only to something that is new to the stored shape, and a class that has
-/// written before brings nothing new.
+/// A rollback must never be refused. So each rule objects only to what a class brings, or to what was stored before it first wrote.
+/// A class that has passed once then passes whatever later classes add.
 /// </remarks>
 /// <param name="stored">The stored shape.</param>
 /// <param name="own">The shape of the class.</param>
@@ -21,12 +24,76 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
 
         places.ForEach(RequireSameForm);
         RequireNoRename(places);
+        RequireNoRemoval(places);
         foreach (SharedPlace place in places)
         {
             RequireSameMeanings(place, place.Stored.Members, place.Own.Members);
             RequireSameMeanings(place, place.Stored.Cases, place.Own.Cases);
             RequireCases(place);
+            RequireSameFlags(place);
             RequireDefaults(place);
+        }
+    }
+
+    /// <summary>Checks the class of an upgrade function. A member that it skips is gone with the record's next write.</summary>
+    public void CheckWhole()
+    {
+        List<SharedPlace> places = new ShapeUnion(stored, own).Shared;
+        Check(places);
+        if (places.Find(one => one.LostMembers.Any()) is { } place)
+        {
+            throw errors.Removed(place, place.LostMembers.First());
+        }
+    }
+
+    /// <summary>Returns the new members and derived types, to which a stored member may have moved.</summary>
+    private static IEnumerable<MemberShape> NewsOf(SharedPlace place) =>
+        place.AddedMembers.Concat(place.AddedCases.Where(one => one.Type is not null));
+
+    /// <summary>Returns whether a class has a field or property with the name of a stored member that it does not read.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "No code reads a property that was trimmed.")]
+    private static bool StillHas(Type? type, string name) =>
+        type is not null
+        && StateField
+            .Of(type)
+            .Select(one => one.BareName)
+            .Concat(type.GetProperties().Select(one => one.Name))
+            .Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>
+    /// An older version lacks only members that are younger than all of its own. Any other gap is a removal, or the second half of
+    /// a rename in two releases. Only a partial reader needs no declaration for it.
+    /// </summary>
+    private void RequireNoRemoval(List<SharedPlace> places)
+    {
+        int youngest = places.SelectMany(one => one.KeptMembers).Max(one => (int?)one.Generation) ?? 0;
+        foreach (SharedPlace place in places.Where(one => one.Own.Source is not null))
+        {
+            foreach (MemberShape lost in place.LostMembers)
+            {
+                if (lost.Generation <= youngest && StillHas(place.Own.Source, lost.Name))
+                {
+                    throw errors.NoLongerRead(place, lost);
+                }
+
+                if (lost.Generation < youngest && writes)
+                {
+                    throw errors.Removed(place, lost);
+                }
+            }
+        }
+    }
+
+    /// <summary>A record stores <c>Read | Write</c> as <c>All</c> if the enum has such a name, and would gain each flag that this gains.</summary>
+    private void RequireSameFlags(SharedPlace place)
+    {
+        foreach (MemberShape value in (place.Own.Cases ?? []).Where(one => one.Defaults is not null))
+        {
+            string[]? flags = Array.Find(place.Stored.Cases ?? [], one => one.Name == value.Name)?.Defaults;
+            if (DefaultValues.IsNew(flags, value.Defaults))
+            {
+                throw errors.OtherFlags(place, value.Name, flags![0]);
+            }
         }
     }
 
@@ -54,7 +121,7 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
     private void RequireNoRename(List<SharedPlace> places)
     {
         if (
-            places.Find(one => one.AddedMembers.Any()) is not { } grown
+            places.Find(one => NewsOf(one).Any()) is not { } grown
             || places.Find(one => one.LostMembers.Any()) is not { } place
         )
         {
@@ -69,7 +136,7 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
         ];
         string added = candidates is [var first, ..]
             ? ShapePath.Member(place.Path, first.Name)
-            : ShapePath.Member(grown.Path, grown.AddedMembers.First().Name);
+            : ShapePath.Member(grown.Path, NewsOf(grown).First().Name);
         throw errors.MaybeRenamed(place, lost, added, candidates);
     }
 
@@ -123,9 +190,12 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
                 throw errors.NoDefault(place, member);
             }
 
-            if (known?.Default is { } value && member.Default is not null && member.Default != value)
+            if (
+                (known?.MayBeMissing == true || member.MayBeMissing)
+                && DefaultValues.IsNew(known?.Defaults, member.Defaults)
+            )
             {
-                throw errors.OtherDefault(place, member, value);
+                throw errors.OtherDefault(place, member, known!.Defaults![^1]);
             }
         }
 

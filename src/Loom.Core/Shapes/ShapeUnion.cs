@@ -19,11 +19,13 @@ internal sealed class ShapeUnion
     private readonly Queue<(TypeShape? Stored, TypeShape? Own, string Path)> open = [];
     private readonly TypeShape[] storedTypes;
     private readonly TypeShape[] ownTypes;
+    private readonly int generation;
 
     public ShapeUnion(ValueShape? stored, ValueShape own)
     {
         storedTypes = stored?.Types ?? [];
         ownTypes = own.Types;
+        generation = 1 + (storedTypes.SelectMany(one => one.Members ?? []).Max(one => (int?)one.Generation) ?? -1);
         List<TypeShape> types = [];
         _ = Visit(stored is null ? null : 0, 0, "");
         while (open.TryDequeue(out (TypeShape? Stored, TypeShape? Own, string Path) next))
@@ -109,11 +111,11 @@ internal sealed class ShapeUnion
     {
         // Records depend on a default if they are older than the member, or if their writer leaves it out.
         bool usesDefault = own is not null && (own.MayBeMissing || (isShared && stored is null));
-        MemberShape union = (stored ?? new(own!.Name)) with
+        MemberShape union = (stored ?? new(own!.Name) { Generation = generation }) with
         {
             IsRequired = stored?.IsRequired == true || own?.IsRequired == true,
             MayBeMissing = stored?.MayBeMissing == true || usesDefault || (isShared && own is null),
-            Default = stored?.Default ?? (usesDefault ? own!.Default : null),
+            Defaults = DefaultValues.Unite(stored?.Defaults, own?.Defaults),
         };
         HasNews |= union != stored;
         return union with

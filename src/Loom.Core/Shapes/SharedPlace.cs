@@ -6,6 +6,10 @@ internal sealed record SharedPlace(string Path, TypeShape Stored, TypeShape Own)
     /// <summary>The members that no class has stored here before.</summary>
     public IEnumerable<MemberShape> AddedMembers => Stored.Members is null ? [] : Except(Own.Members, Stored.Members);
 
+    /// <summary>The stored members that the class has too.</summary>
+    public IEnumerable<MemberShape> KeptMembers =>
+        (Stored.Members ?? []).IntersectBy((Own.Members ?? []).Select(one => one.Name), one => one.Name);
+
     public IEnumerable<MemberShape> AddedCases => Except(Own.Cases, Stored.Cases);
 
     /// <summary>The stored members that the class neither has nor declares as removed.</summary>

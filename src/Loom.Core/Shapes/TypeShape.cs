@@ -44,8 +44,14 @@ internal sealed record MemberShape(string Name)
     /// <summary>Whether some class has written records without knowing it, or leaves it out.</summary>
     public bool MayBeMissing { get; init; }
 
-    /// <summary>The JSON that is read from a record without the member. It is stored once records depend on it.</summary>
-    public string? Default { get; init; }
+    /// <summary>
+    /// The JSON that classes read from a record without the member (<see cref="DefaultValues"/>). For a combination of flags, it is
+    /// the flags that its name stands for.
+    /// </summary>
+    public string[]? Defaults { get; init; }
+
+    /// <summary>When the member came. Those of the first class have 0, and each class that adds members gives them the next number.</summary>
+    public int Generation { get; init; }
 
     /// <summary>The names that it has had in C#, if a number is stored. They show when a number gets another meaning.</summary>
     public string[]? Meanings { get; init; }

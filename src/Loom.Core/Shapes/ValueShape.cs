@@ -23,7 +23,10 @@ internal sealed record ValueShape(string Format, TypeShape[] Types)
             (string, MemberShape)[] inner = [.. InnerOf(type, next.Path)];
             bool isRepeated = (inner.Length > 0 || type.Cases is not null) && !shown.TryAdd(position, next.Path);
             string text = isRepeated ? $"the same as {ShapePath.Show(shown[position])}" : TextOf(type);
-            yield return (next.Path, next.Member.Default is { } value ? $"{text}, default {value}" : text);
+            yield return (
+                next.Path,
+                next.Member is { MayBeMissing: true, Defaults: [.., var value] } ? $"{text}, default {value}" : text
+            );
             for (int i = inner.Length - 1; i >= 0 && !isRepeated; i--)
             {
                 open.Push(inner[i]);

@@ -158,7 +158,7 @@ internal static class MemberDefaults
         "IL2067",
         Justification = "The serializer boxes this struct, so it exists."
     )]
-    private static object? ZeroOf(Type type) =>
+    public static object? ZeroOf(Type type) =>
         type.IsValueType && Nullable.GetUnderlyingType(type) is null
             ? RuntimeHelpers.GetUninitializedObject(type)
             : null;

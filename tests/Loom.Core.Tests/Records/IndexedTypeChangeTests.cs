@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;

@@ -1,4 +1,5 @@
 using Loom.TestNodes;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.MapDefinitionTests;
 using static Loom.Core.Tests.Records.Shop;

@@ -296,7 +296,8 @@ internal sealed partial class RecordsSampleTests
 
         LoomMap<string, Item> pantry = new(store, "pantry"); // version 2 counts pieces
         ILoomSerializer<Item> first = LoomSerializer.Json<Item>();
-        pantry.SetVersion(2, (version, bytes) => FromDozens(first.Deserialize(bytes)));
+        pantry.SetVersion(2);
+        pantry.ReadVersion(1, first, FromDozens);
         pantry.KeepWritingVersion(1, first, item => item with { Count = item.Count / 12 }); // only in stage 1
 
         Console.WriteLine($"a new server reads {await pantry.GetAsync("eggs")}");

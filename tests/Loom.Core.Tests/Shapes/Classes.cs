@@ -45,6 +45,38 @@ internal sealed record WithDay(int Amount)
     public DateTime Extra { get; init; } = DateTime.UtcNow.Date;
 }
 
+internal sealed record WithSeconds(int Amount)
+{
+    public long Extra { get; init; } = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+}
+
+[Flags]
+internal enum Rights
+{
+    Read = 1,
+    Write = 2,
+    All = 3,
+}
+
+[Flags]
+internal enum MoreRights
+{
+    Read = 1,
+    Write = 2,
+    Admin = 4,
+    All = 7,
+}
+
+[Flags]
+internal enum MoreRightsFixed
+{
+    Read = 1,
+    Write = 2,
+    All = 3,
+    Admin = 4,
+    AllAndAdmin = 7,
+}
+
 internal sealed record WithLists(int Amount)
 {
     public List<string> Tags { get; init; } = [];
@@ -222,6 +254,8 @@ internal sealed class InCents : JsonConverter<int>
 }
 
 [JsonSerializable(typeof(WithComputed))]
+[JsonSerializable(typeof(PublicField))]
+[JsonSerializable(typeof(Settable))]
 [JsonSerializable(typeof(Stage))]
 [JsonSerializable(typeof(Turned))]
 [JsonSerializable(typeof(TurnedFixed))]

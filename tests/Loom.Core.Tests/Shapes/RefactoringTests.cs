@@ -24,7 +24,7 @@ internal sealed class RefactoringTests
                 Func<Task> call in (Func<Task>[])
                     [
                         () => refused.GetAsync(0),
-                        () => refused.PutAsync(0, 1),
+                        () => refused.PutAsync(0, 0),
                         () => refused.StepAsync(0),
                         () => refused.CountAsync(0),
                     ]
@@ -57,7 +57,7 @@ internal sealed class RefactoringTests
             IServer[] servers = Array.ConvertAll(releases, one => one.Start(test.StartProcess().Store));
             await Task.WhenAll(servers.Select(one => one.BuildIndexAsync()));
             using CancellationTokenSource stop = new();
-            Task feeding = Task.WhenAll(servers.Select(one => one.FeedAsync(target, new(), stop.Token)));
+            Task feeding = Task.WhenAll(servers.Select(one => one.FeedAsync(target, Options(), stop.Token)));
             for (int step = 0; step < 8; step++)
             {
                 await WriteAsync(servers[step % servers.Length], random.Next(3));
@@ -73,6 +73,14 @@ internal sealed class RefactoringTests
             }
         }
 
+        private static SubscriptionOptions Options(bool ignoresUnknown = false) =>
+            new()
+            {
+                RestartDelay = TimeSpan.FromMilliseconds(10),
+                MaxRestartDelay = TimeSpan.FromMilliseconds(10),
+                IgnoresUnknownMembers = ignoresUnknown,
+            };
+
         private bool IsFed() => acknowledged.All(target.Contains);
 
         private bool AsksForOption() =>
@@ -84,13 +92,13 @@ internal sealed class RefactoringTests
         private async Task FollowAdviceAsync(IServer server)
         {
             using CancellationTokenSource stop = new();
-            Task feeding = server.FeedAsync(target, new() { IgnoresUnknownMembers = true }, stop.Token);
+            Task feeding = server.FeedAsync(target, Options(ignoresUnknown: true), stop.Token);
             await AdvanceUntilAsync(IsFed);
             await stop.CancelAsync();
             await feeding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        /// <summary>Moves the clock, because a process that gives way pauses before it stands again.</summary>
+        /// <summary>Moves the clock, because an older release gives way for a while before it feeds the target.</summary>
         private Task AdvanceUntilAsync(Func<bool> condition) =>
             Wait.UntilAsync(async () =>
             {

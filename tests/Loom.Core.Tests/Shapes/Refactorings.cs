@@ -201,6 +201,27 @@ internal static class Refactorings
                 "Restore the old order",
                 Keyed(id => (new ShopId(7), new UserId(id)))
             ),
+            new(
+                "add the Unix time",
+                Plain,
+                R<WithSeconds>(n => new(n), x => x.Amount),
+                "= default",
+                R<Pair<long>>(n => new(n), x => x.Amount)
+            ),
+            new(
+                "hide a field behind a context",
+                Plain,
+                R<PublicField>(n => new() { Amount = n }, x => x.Amount).With(ClassesJson.Default.Options).Unindexed(),
+                "public property with a setter",
+                R<Settable>(n => new() { Amount = n }, x => x.Amount).With(ClassesJson.Default.Options)
+            ),
+            new(
+                "widen a combination of flags",
+                R<Rights>(n => (Rights)(n + 1), x => (int)x - 1).Unindexed(),
+                R<MoreRights>(n => (MoreRights)(n + 1), x => (int)x - 1).Unindexed(),
+                "Keep All as it was",
+                R<MoreRightsFixed>(n => (MoreRightsFixed)(n + 1), x => (int)x - 1).Unindexed()
+            ),
             new("make the key a string", Plain, Keyed(id => $"{id}"), "Undo that change", Plain),
             new("add a part to the key", Plain, Keyed(id => (1, id)), "Undo that change", Plain),
         ];
@@ -276,5 +297,5 @@ internal static class Refactorings
         where TKey : notnull => new(keyOf, n => new(n), x => x.Amount);
 
     private static Refactoring Versioned<TOld, TNew>(string name, Release<int, TOld> old, Release<int, TNew> next) =>
-        new(name, old, next.Unindexed(), "SetVersion(2, ...) and KeepWritingVersion", next.Converting(old));
+        new(name, old, next.Unindexed(), "SetVersion(2), ReadVersion and KeepWritingVersion", next.Converting(old));
 }

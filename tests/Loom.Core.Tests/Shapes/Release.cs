@@ -56,7 +56,8 @@ internal sealed record Release<TKey, T>(Func<int, TKey> KeyOf, Func<int, T> Make
             {
                 Func<TOld, int> readOld = old.Read.Compile();
                 Func<T, int> read = Read.Compile();
-                map.SetVersion(2, (_, bytes) => Make(readOld(old.Serializer.Deserialize(bytes))));
+                map.SetVersion(2);
+                map.ReadVersion(1, old.Serializer, value => Make(readOld(value)));
                 map.KeepWritingVersion(1, old.Serializer, value => old.Make(read(value)));
             },
         };

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Store.Model;
 using Loom.Store.Shapes;
@@ -109,6 +110,75 @@ internal sealed class ShapeTests
     }
 
     [Test]
+    public async Task Each_older_version_needs_a_class_that_reads_it_whole()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, English>("m").PutAsync(1, new(100));
+
+        await Assert.ThatAsync(() => ReadAsync<Renamed>(1, old => old.Balance), IsRefused);
+        await Assert.ThatAsync(
+            () => ReadAsync<Account>(1, old => old.Amount),
+            IsRefused.And.Message.Contains("[LoomRemoved(")
+        );
+        await Assert.ThatAsync(
+            () => ReadAsync<English>(2, old => old.Amount),
+            IsRefused.And.Message.Contains("ReadVersion(1")
+        );
+        Assert.That(await ReadAsync<ReplacedFixed>(1, old => old.Amount), Is.EqualTo(100));
+
+        async Task<int> ReadAsync<TOld>(int version, Func<TOld, int> upgrade)
+        {
+            LoomMap<int, int> map = new(store, "m");
+            map.SetVersion(3);
+            map.ReadVersion(version, LoomSerializer.Json<TOld>(), upgrade);
+            return await map.GetAsync(1);
+        }
+    }
+
+    [Test]
+    public async Task A_rename_in_two_releases_needs_a_declaration_and_its_rollback_none()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Account>("m").PutAsync(1, new(100));
+        await store.Map<int, Both>("m").PutAsync(2, new());
+
+        await Assert.ThatAsync(
+            () => store.Map<int, Renamed>("m").UpdateAsync(1, old => new(old!.Balance + 5)),
+            IsRefused
+        );
+        await store.Map<int, RenamedFixed>("m").UpdateAsync(1, old => new(old!.Balance + 5));
+    }
+
+    [Test]
+    public async Task A_default_is_fixed_once_another_class_leaves_its_member_out()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, English>("m").PutAsync(1, new());
+        await store.Map<int, Account>("m").PutAsync(2, new());
+        await Assert.ThatAsync(async () => await store.Map<int, French>("m").GetAsync(2), IsRefused);
+    }
+
+    [Test]
+    public async Task A_member_cannot_move_into_a_new_derived_type()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, English>("m").PutAsync(1, new());
+        await Assert.ThatAsync(async () => await store.Map<int, Base>("m").GetAsync(1), IsRefused);
+    }
+
+    [Test]
+    public async Task A_new_id_is_found_although_a_converter_refuses_empty_values()
+    {
+        ILoomStore store = SuiteStore.Open();
+        JsonSerializerOptions options = new() { Converters = { new Positive() } };
+        await new LoomMap<int, Of<int>>(store, "m", LoomSerializer.Json<Of<int>>(options)).PutAsync(1, new(1));
+        await Assert.ThatAsync(
+            async () => await new LoomMap<int, WithId>(store, "m", LoomSerializer.Json<WithId>(options)).GetAsync(1),
+            IsRefused
+        );
+    }
+
+    [Test]
     public async Task A_private_cache_must_be_declared()
     {
         ILoomStore store = SuiteStore.Open();
@@ -185,6 +255,22 @@ internal sealed class ShapeTests
         );
         await Assert.ThatAsync(async () => await reader.Map<string, Renamed>("m").GetAsync("a"), IsRefused);
         Assert.That(await tenant.Map<string, Account>("m").GetAsync("a"), Is.EqualTo(new Account(1)));
+    }
+
+    private sealed record Both(int Amount = 0, int Balance = 0);
+
+    [JsonDerivedType(typeof(Derived), "derived")]
+    private record Base(int Amount = 0);
+
+    private sealed record Derived(string Language = "en") : Base;
+
+    private sealed class Positive : JsonConverter<int>
+    {
+        public override int Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.GetInt32() is > 0 and int number ? number : throw new JsonException();
+
+        public override void Write(Utf8JsonWriter writer, int value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(value);
     }
 
     private sealed record Caching(List<int> Parts)

@@ -22,7 +22,7 @@ internal sealed class MapExportTests : WithMaps
     public async Task Keys_bytes_versions_and_times_to_live_come_back()
     {
         LoomMap<(string, int), int[]> packed = new(Node.Store, "old", LoomSerializer.MessagePack<int[]>());
-        packed.SetVersion(2, (_, _) => []);
+        packed.SetVersion(2);
         await packed.PutAsync(("42", 42), [1, 300]);
         await packed.PutAsync(("a,\0", -1), [], TimeSpan.FromHours(1));
         await PutAsync("old/r/escaped", "{ \"Name\": \"Zo\\u00EB\" }");

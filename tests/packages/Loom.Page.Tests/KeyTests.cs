@@ -40,7 +40,7 @@ internal sealed class KeyTests : BrowserTest
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         LoomMap<(string, int), byte[]> map = new(fleet.Store("east1"), "customers");
-        map.SetVersion(2, (_, _) => []);
+        map.SetVersion(2);
         await map.PutAsync(("a/b", 7), Bytes("{}"));
         await map.PutAsync(("acme", 42), Bytes("""{"Name":"Zo\u00EB"}"""));
 
