@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Records;
-using Loom.Store.Shapes;
 using Loom.Store.Values;
 
 namespace Loom;

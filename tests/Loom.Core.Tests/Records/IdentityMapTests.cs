@@ -11,7 +11,9 @@ namespace Loom.Core.Tests.Records;
 [OnEachStore]
 internal sealed class IdentityMapTests
 {
+#pragma warning disable NUnit1032 // The suite closes it after each test.
     private ILoomStore store = null!;
+#pragma warning restore NUnit1032
     private LoomMap<int, Account> accounts = null!;
     private LoomIndex<string, int, Account> byOwner = null!;
 
