@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
-using Loom.Store.Shapes;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
@@ -35,6 +34,7 @@ internal sealed class CommitCall : IDisposable
     // How many attempts have failed because the lease for a time to live was gone.
     private int lostLeases;
     private Backoff? indexWait;
+    private Dictionary<object, TrackedValue>? lentObjects;
 
     public CommitCall(CommitLoop loop, Delegate function, CancellationToken ct)
     {
@@ -56,7 +56,7 @@ internal sealed class CommitCall : IDisposable
         call.Token.ThrowIfCancellationRequested();
         await route.AwaitRunAsync().ConfigureAwait(false);
         StoreHistory history = Store.History;
-        TransactionReads reads = new(Store, call.Token, route.Earlier);
+        TransactionReads reads = new(Store, call.Token, route.Earlier) { LentEarlier = lentObjects };
         trace.BeginRun();
         if (await TryBuildAsync(reads).ConfigureAwait(false) is not { } commit)
         {
@@ -83,6 +83,7 @@ internal sealed class CommitCall : IDisposable
         if (revision is not null)
         {
             commit.Error?.Throw();
+            reads.NoteCommitted();
         }
 
         return revision;
@@ -145,7 +146,7 @@ internal sealed class CommitCall : IDisposable
         }
         catch (Exception exception)
             when (exception is not OperationCanceledException
-                && reads is { HasRead: true, TriedToWrite: false }
+                && reads is { HasRead: true, Misuse: null }
                 && (reads.MustRepeat || !IsCertain(reads))
             )
         {
@@ -158,9 +159,10 @@ internal sealed class CommitCall : IDisposable
             error.Throw();
         }
 
-        if (reads.TriedToWrite)
+        lentObjects = reads.Lent ?? lentObjects;
+        if (reads.Misuse is { } misuse)
         {
-            throw TransactionErrors.WritesDirectly();
+            ExceptionDispatchInfo.Throw(misuse);
         }
 
         // An exception counts only if the reads that led to it were current. In a group, the conditions of the run

@@ -88,9 +88,8 @@ public partial class LoomMap<
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = Source.Reader.GetValueNow(Layout.KeyOf(id));
-        Layout.Shape.CheckRead(Store, pair is not null);
-        return pair is null ? default : Layout.ReadValue(id, pair);
+        Reader reader = Source.Reader.Pinned();
+        return reader.ValueOf(Layout, id, GetNow(reader, id));
     }
 
     /// <summary>Reads a value with its revision from the replica in this process. The value may be stale.</summary>
@@ -99,9 +98,8 @@ public partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = Source.Reader.GetNow(Layout.KeyOf(id));
-        Layout.Shape.CheckRead(Store, pair is not null);
-        return RecordOf(key, id, pair);
+        Reader reader = Source.Reader.Pinned();
+        return RecordOf(reader, key, id, GetNow(reader, id));
     }
 
     /// <summary>
@@ -120,7 +118,7 @@ public partial class LoomMap<
         bool exists = await PlainRecords
             .ExistsAsync(Store, Layout.KeyOf(Layout.IdOf(key)), cancellationToken)
             .ConfigureAwait(false);
-        await Layout.Shape.CheckReadAsync(Store, exists, cancellationToken).ConfigureAwait(false);
+        await Source.Reader.CheckShapeAsync(Layout.Shape, exists, cancellationToken).ConfigureAwait(false);
         return exists;
     }
 
@@ -133,11 +131,12 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = await Source
-            .Reader.GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
+        Reader reader = Source.Reader.Pinned();
+        KeyValue? pair = await reader
+            .GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
             .ConfigureAwait(false);
-        await Layout.Shape.CheckReadAsync(Store, pair is not null, cancellationToken).ConfigureAwait(false);
-        return RecordOf(key, id, pair);
+        await reader.CheckShapeAsync(Layout.Shape, pair is not null, cancellationToken).ConfigureAwait(false);
+        return RecordOf(reader, key, id, pair);
     }
 
     /// <summary>Reads a value, as fresh as <paramref name="consistency"/> asks.</summary>
@@ -150,11 +149,10 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = await Source
-            .Reader.GetValueAsync(Layout.KeyOf(id), consistency, cancellationToken)
-            .ConfigureAwait(false);
-        await Layout.Shape.CheckReadAsync(Store, pair is not null, cancellationToken).ConfigureAwait(false);
-        return pair is null ? default : Layout.ReadValue(id, pair);
+        Reader reader = Source.Reader.Pinned();
+        KeyValue? pair = await reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken).ConfigureAwait(false);
+        await reader.CheckShapeAsync(Layout.Shape, pair is not null, cancellationToken).ConfigureAwait(false);
+        return reader.ValueOf(Layout, id, pair);
     }
 
     /// <summary>
@@ -179,7 +177,10 @@ public partial class LoomMap<
         ReadConsistency consistency = ReadConsistency.Linearizable with { Scope = [Layout.Indexes.Keys.Records] };
         Revision at = default;
         Dictionary<TKey, TValue> found = [];
-        foreach (TKey[] some in keys.Distinct().ToList().Chunk(KeysInRequest))
+
+        // A transaction must learn that a key was asked for twice, to notice a transfer from an account to itself.
+        List<TKey> wanted = [.. reader.Transaction is null ? keys.Distinct() : keys];
+        foreach (TKey[] some in wanted.Chunk(KeysInRequest))
         {
             string[] ids = Array.ConvertAll(some, Layout.IdOf);
             RangeQuery[] queries = Array.ConvertAll(ids, id => new RangeQuery(KeyRange.Single(Layout.KeyOf(id)))
@@ -189,8 +190,8 @@ public partial class LoomMap<
             RangeResult[] read = await reader
                 .RangesAsync(queries, consistency, cancellationToken)
                 .ConfigureAwait(false);
-            await Layout
-                .Shape.CheckReadAsync(Store, Array.Exists(read, one => one.KeyValues.Count > 0), cancellationToken)
+            await reader
+                .CheckShapeAsync(Layout.Shape, Array.Exists(read, one => one.KeyValues.Count > 0), cancellationToken)
                 .ConfigureAwait(false);
             if (at.Number == 0)
             {
@@ -200,9 +201,11 @@ public partial class LoomMap<
             consistency = ReadConsistency.AtLeast(at);
             for (int i = 0; i < some.Length; i++)
             {
-                if (read[i].KeyValues is [{ } pair])
+                KeyValue? pair = read[i].KeyValues is [{ } only] ? only : null;
+                TValue? value = reader.ValueOf(Layout, ids[i], pair);
+                if (pair is not null)
                 {
-                    found[some[i]] = Layout.ReadValue(ids[i], pair);
+                    found[some[i]] = value!;
                 }
             }
         }
@@ -245,6 +248,13 @@ public partial class LoomMap<
         return new MapLayout<TKey, TValue>(name, keys, keys.Read<TKey>, serializer, options);
     }
 
-    private LoomRecord<TKey, TValue>? RecordOf(TKey key, string id, KeyValue? pair) =>
-        pair is null ? null : new(key, Layout.ReadValue(id, pair), pair.ModRevision);
+    private KeyValue? GetNow(Reader reader, string id)
+    {
+        KeyValue? pair = reader.GetNow(Layout.KeyOf(id));
+        Layout.Shape.CheckRead(Store, pair is not null);
+        return pair;
+    }
+
+    private LoomRecord<TKey, TValue>? RecordOf(Reader reader, TKey key, string id, KeyValue? pair) =>
+        LoomRecord<TKey, TValue>.Of(key, reader.ValueOf(Layout, id, pair), pair);
 }

@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Shapes;
 
 namespace Loom.Store.Records;
 
@@ -72,6 +71,8 @@ internal sealed partial class MapLayout<TKey, TValue>
     public byte[] VersionKey { get; }
 
     public int Version => format.Version;
+
+    public ILoomSerializer<TValue> Serializer => format.Serializer;
 
     /// <summary>
     /// Whether a write has found that the map may have records with a version above 1 (<see cref="VersionKey"/>), so

@@ -1,7 +1,7 @@
 using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Store.Shapes;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Store.Records;
 
 /// <summary>Compares the classes of a map with the shape in one store, and remembers the result (rule X8). Safe from any thread.</summary>
 /// <remarks>
@@ -28,19 +28,13 @@ internal sealed class ShapeCheck(string map, MapShape own)
     public void Compare(ILoomLocalStore store, ShapeUse use)
     {
         StoreHistory history = store.History;
-        TransactionReads? caller = TransactionReads.Current;
-        TransactionReads.Enter(null);
         try
         {
-            _ = Decide(store.Range(query), use, history);
+            _ = Decide(TransactionReads.RangeOutside(store, query), use, history);
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
             Skip(history);
-        }
-        finally
-        {
-            TransactionReads.Enter(caller);
         }
     }
 
