@@ -86,7 +86,13 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
         StoredIndex[] stored = await definitions.ReadAsync(ct).ConfigureAwait(false);
         foreach (IndexLayout own in map.All)
         {
-            if (own.In(stored) is not { Problem: null } known || known.VerifiedVersion != map.Version)
+            // After a rollback to KeepWritingVersion, there may again be records in which only the upgrade finds the value.
+            bool dependsOnUpgrade = map.Version > 1 && map.Shape.MembersOfUpgrades().Any(own.Reads);
+            if (
+                dependsOnUpgrade
+                || own.In(stored) is not { Problem: null } known
+                || known.VerifiedVersion != map.Version
+            )
             {
                 // Code that changes a value mostly does so in each record. So one page comes before a new index is defined.
                 verifiers[own] = new(store, map, own);

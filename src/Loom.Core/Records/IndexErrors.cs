@@ -97,7 +97,7 @@ internal static class IndexErrors
     public static LoomException ReadsOtherValue(MapIndexes map, IndexLayout index, string record) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an initializer or an upgrade function supplies the value. If it is a constant default, declare it with [DefaultValue] on the property. Otherwise store it: call UpdateAsync(key, old => old) for each record."
+            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an initializer or an upgrade function supplies the value. If it is a constant default, declare it with [DefaultValue] on the property. Otherwise store it: call UpdateAsync(key, old => old) for each record (without AddMap, on a map object that lacks this index)."
         );
 
     public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>

@@ -27,7 +27,7 @@ internal sealed class IndexLayout(
     public bool NeedsWriterCheck { get; } =
         checks.Count > 0
         || definition.Selector.Each is not null
-        || definition.Selector.Parts.Append(definition.Selector.Where).Any(MayBeUnknown);
+        || HasTerm(definition.Selector, term => term.Kind == TermKind.RequiredMember);
 
     /// <summary>Computes a record's values in this index from its id and its JSON (<see cref="SelectorRun"/>).</summary>
     public IndexValues Evaluate(string id, JsonElement json)
@@ -49,6 +49,13 @@ internal sealed class IndexLayout(
     /// <summary>Finds this index among those that the store has.</summary>
     public StoredIndex? In(StoredIndex[] stored) => Array.Find(stored, one => one.Id == Id);
 
-    private static bool MayBeUnknown(IndexTerm? term) =>
-        term is not null && (term.Kind == TermKind.RequiredMember || term.Operands.Any(MayBeUnknown));
+    /// <summary>Returns whether the selector reads a member with this stored name, at any depth.</summary>
+    public bool Reads(string member) => HasTerm(definition.Selector, term => term.Name == member);
+
+    private static bool HasTerm(IndexSelector selector, Func<IndexTerm, bool> matches)
+    {
+        return selector.Parts.Append(selector.Where).Append(selector.Each).Any(Search);
+
+        bool Search(IndexTerm? term) => term is not null && (matches(term) || term.Operands.Any(Search));
+    }
 }

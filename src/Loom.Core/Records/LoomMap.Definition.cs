@@ -51,7 +51,18 @@ public partial class LoomMap<TKey, TValue>
         ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
         ArgumentNullException.ThrowIfNull(serializer);
         ArgumentNullException.ThrowIfNull(upgrade);
-        Layout.ReadVersion(new(version, bytes => upgrade(serializer.Deserialize(bytes)), serializer as IHasShape));
+        Layout.ReadVersion(new(version, ReadWhole, serializer as IHasShape));
+
+        // An old server may have got a new member after this process has checked the shape.
+        TValue ReadWhole(ReadOnlyMemory<byte> bytes)
+        {
+            TOld old = serializer.Deserialize(bytes);
+            return (serializer as IKeepsUnknown)?.FirstUnknown(bytes) is { } member
+                ? throw new FormatException(
+                    $"The upgrade would drop its member {KeyText.Show(member)}. Add that to the class of version {version}, or name it in [LoomRemoved]."
+                )
+                : upgrade(old);
+        }
     }
 
     /// <summary>

@@ -205,7 +205,12 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         RequireFence(map.Fence);
-        Write(map.Layout, map.Layout.IdOf(key), null, null);
+        string id = map.Layout.IdOf(key);
+        lock (Reads.Gate)
+        {
+            Write(map.Layout, id, null, null);
+            Reads.Objects.NoteDelete(KeyRange.Single(map.Layout.KeyOf(id)));
+        }
     }
 
     /// <summary>Reads a value, and stores what a function makes of it. The key keeps its time to live.</summary>

@@ -44,6 +44,33 @@ internal sealed record MapClasses(
         }
     }
 
+    /// <summary>
+    /// Throws ShapeMismatch after a rollback behind a version that has moved members. An index on one of them would silently lack the
+    /// newer records, and accept their unique values again.
+    /// </summary>
+    public void RequireCurrent(MapShape stored, string map)
+    {
+        if (
+            stored.WrittenVersion > Version
+            && MembersMissingFrom(stored.Versions.GetValueOrDefault(stored.WrittenVersion)).Any()
+        )
+        {
+            throw ShapeErrors.Outdated(map, stored.WrittenVersion);
+        }
+    }
+
+    /// <summary>Returns the stored names of the members that some older version does not have in the same place.</summary>
+    public IEnumerable<string> MembersOfUpgrades()
+    {
+        List<string> names = [];
+        for (ReadClass? older = Upgrades; older is not null; older = older.Next)
+        {
+            names.AddRange(MembersMissingFrom(older.Records));
+        }
+
+        return names;
+    }
+
     public MapShape ToShape()
     {
         SortedDictionary<int, ValueShape> versions = [];
@@ -57,6 +84,11 @@ internal sealed record MapClasses(
             versions[OlderVersion!.Value] = OlderRecords;
         }
 
-        return new(KeyShapes.Of(Key), versions);
+        return new(KeyShapes.Of(Key), versions) { WrittenVersion = OlderVersion ?? Version };
     }
+
+    private IEnumerable<string> MembersMissingFrom(ValueShape? other) =>
+        Records is null
+            ? []
+            : new ShapeUnion(other, Records).Shared.SelectMany(place => place.AddedMembers).Select(one => one.Name);
 }

@@ -114,6 +114,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         MapShape? stored = bytes.IsEmpty ? null : MapShape.Read(bytes.Span) ?? throw ShapeErrors.Unreadable(map);
         if (stored is not null)
         {
+            classes.RequireCurrent(stored, map);
             classes.RequireUpgrades(stored, map);
         }
 

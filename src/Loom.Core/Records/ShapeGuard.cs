@@ -27,6 +27,9 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     /// <summary>Returns the shape of the map object's own classes.</summary>
     public MapShape Describe() => describe().ToShape();
 
+    /// <inheritdoc cref="MapClasses.MembersOfUpgrades"/>
+    public IEnumerable<string> MembersOfUpgrades() => describe().MembersOfUpgrades();
+
     /// <summary>Describes the classes now, which the first call would otherwise do.</summary>
     public void Prepare() => _ = isEnabled ? describe() : null;
 

@@ -11,6 +11,9 @@ namespace Loom.Store.Shapes;
 /// <param name="Versions">The records, by the version of the map. A serializer that Loom does not know has no entry.</param>
 internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape> Versions)
 {
+    /// <summary>The highest version that new records get. With <c>KeepWritingVersion</c> that is not yet the newest.</summary>
+    public int WrittenVersion { get; init; }
+
     /// <summary>Parses a stored shape. It returns null if the bytes are none.</summary>
     public static MapShape? Read(ReadOnlySpan<byte> json)
     {
@@ -36,14 +39,15 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
     {
         SortedDictionary<int, ValueShape> versions = new(stored?.Versions ?? []);
         int nextVersion = versions.Keys.Concat(Versions.Keys).Append(1).Max() + 1;
-        bool hasNews = false;
+        int written = Math.Max(WrittenVersion, stored?.WrittenVersion ?? 0);
+        bool hasNews = written != stored?.WrittenVersion;
         ValueShape key = Merge(stored?.Key, Key);
         foreach ((int version, ValueShape own) in Versions)
         {
             versions[version] = Merge(versions.GetValueOrDefault(version), own);
         }
 
-        return hasNews ? new(key, versions) : null;
+        return hasNews ? new(key, versions) { WrittenVersion = written } : null;
 
         ValueShape Merge(ValueShape? old, ValueShape own)
         {

@@ -12,7 +12,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     private string Convert =>
         format == ValueShape.KeyText ? "give the map another name, and copy the records into it"
         : nextVersion is null ? "give ReadVersion a copy of the class as it was, with copies of the classes in it"
-        : $"keep the old class, and convert its records with SetVersion({nextVersion}), ReadVersion and KeepWritingVersion";
+        : $"keep the old class, and convert its records with SetVersion({nextVersion}), ReadVersion and KeepWritingVersion, which take LoomSerializer.Json<OldClass>(). An index on a member that this changes cannot be used until all records are rewritten";
 
     public static LoomException Unreadable(string map) =>
         new(
@@ -24,6 +24,12 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         new(
             LoomErrorCode.ShapeMismatch,
             $"The map '{map}' may have records of version {version}, which this process cannot read. Nothing was applied. Call ReadVersion({version}, ...) with the class that wrote them (docs/embed/changing-types.md)."
+        );
+
+    public static LoomException Outdated(string map, int version) =>
+        new(
+            LoomErrorCode.ShapeMismatch,
+            $"The map '{map}' has records of version {version}, which this process can neither read nor find by an index. Nothing was applied. Roll back only as far as the first release that calls SetVersion({version}) (docs/embed/changing-types.md)."
         );
 
     public static LoomException TooLarge() =>
@@ -120,7 +126,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException LacksRequired(SharedPlace place, MemberShape lost) =>
         Refuse(
             $"stores {ShapePath.Member(place.Path, lost.Name)}, which {NameOf(place)} lacks. An earlier class has no default for it, and could not read the records of this one",
-            $"If that class still runs, first deploy it with a default for the member. Then {Removal(place, lost)}"
+            $"If you have removed it, {Removal(place, lost)}"
         );
 
     private static string NameOf(SharedPlace place) =>
@@ -130,7 +136,12 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         $"{NameOf(place)}.{(member.Source?.Name is [not '<', ..] name ? name : member.Name)}";
 
     private static string Removal(SharedPlace place, MemberShape lost) =>
-        $"put [LoomRemoved(\"{lost.Name}\")] on {NameOf(place)}";
+        $"put [LoomRemoved(\"{lost.Name}\")] on {NameOf(place)}"
+        + (
+            lost.IsRequired
+                ? ". Before that, deploy a release that gives the member a constant default, or old servers and a rollback cannot read new records"
+                : ""
+        );
 
     private static string RenameOf(SharedPlace place, MemberShape lost, MemberShape added)
     {

@@ -19,10 +19,14 @@ internal sealed class IdentityMap(WriteList writes)
 
     private const int OverheadBytes = 256;
 
+    /// <summary>The memory for each stored byte: that byte, and its share of the object, whose text is UTF-16. It was measured as 3.7.</summary>
+    public const int MemoryPerByte = 4;
+
     private readonly Dictionary<KeyRange, Entry> entries = [];
 
     // The key of each mutable object. An object has only one, or a change of one record would show in another.
     private Dictionary<object, Entry>? owners;
+    private InvalidOperationException? lostInOtherType;
     private long bytes;
     private bool hasUntrackedReads;
 
@@ -49,7 +53,7 @@ internal sealed class IdentityMap(WriteList writes)
             }
 
             entry = Add(key, position);
-            bytes += OverheadBytes + key.Start.Length + (copy?.Bytes.Length ?? 0);
+            bytes += OverheadBytes + key.Start.Length + (MemoryPerByte * (copy?.Bytes.Length ?? 0));
         }
 
         entry.UnusedReads++;
@@ -61,8 +65,12 @@ internal sealed class IdentityMap(WriteList writes)
 
         TrackedValue? known = copy is null ? null : entry.Find(copy);
         bool isOutdated = position < entry.PutPosition || IsWrittenBetween(key, position, entry.Position);
-        if (isOutdated && (known is null || !isQuery))
+
+        // A read that a put has overtaken would have returned the same object before that put.
+        bool isSameObject = known is { IsFromStore: true, MutableObject: not null };
+        if (isOutdated && (known is null || !(isQuery || isSameObject)))
         {
+            entry.HasOutdatedRead |= !isQuery && position < entry.PutPosition;
             return copy;
         }
 
@@ -86,7 +94,7 @@ internal sealed class IdentityMap(WriteList writes)
     /// </summary>
     public bool WouldLoseUpdate(KeyRange key, TrackedValue value) =>
         entries.TryGetValue(key, out Entry? entry)
-        && entry.IsPutUnread
+        && (entry.IsPutUnread || entry.HasOutdatedRead)
         && (entry.UnusedReads > 0 || entry.MayHaveUntrackedReads)
         && (value.MutableObject is null || value.MutableObject != entry.First?.MutableObject);
 
@@ -106,6 +114,7 @@ internal sealed class IdentityMap(WriteList writes)
 
         Entry? owner = value.MutableObject is { } mutable ? owners?.GetValueOrDefault(mutable) : null;
         value.IsFromStore = owner?.First is { IsFromStore: true };
+        lostInOtherType ??= FindChangeInOtherType(entry, value);
         Clear(entry);
         entry.Position = position;
         entry.PutPosition = position;
@@ -113,8 +122,8 @@ internal sealed class IdentityMap(WriteList writes)
         if (owner is not null && owner != entry)
         {
             // A record that is copied to a second key stays the object of its own key. But an object that the
-            // application fills again for each put moves on.
-            if (value.IsFromStore)
+            // application fills again for each put moves on, and so does one whose key was deleted.
+            if (value.IsFromStore && !IsWrittenBetween(owner.Key, owner.Position, position))
             {
                 return;
             }
@@ -123,6 +132,15 @@ internal sealed class IdentityMap(WriteList writes)
         }
 
         Attach(entry, value);
+    }
+
+    /// <summary>Frees the object of a key whose delete may still wait for a read, and so is not among the writes yet.</summary>
+    public void NoteDelete(KeyRange key)
+    {
+        if (entries.TryGetValue(key, out Entry? entry))
+        {
+            Clear(entry);
+        }
     }
 
     /// <summary>Returns the error for the first object with a change that no put has stored, or null.</summary>
@@ -139,12 +157,31 @@ internal sealed class IdentityMap(WriteList writes)
             }
         }
 
+        return lostInOtherType;
+    }
+
+    /// <summary>Returns the error for a put that replaces a changed object of another class, which the same key was read as.</summary>
+    private static InvalidOperationException? FindChangeInOtherType(Entry entry, TrackedValue put)
+    {
+        // With only one class read, a put of another is a conversion.
+        for (
+            TrackedValue? other = entry.First?.Next is null ? null : entry.First;
+            other is not null;
+            other = other.Next
+        )
+        {
+            if (!other.HasTypeOf(put) && other.FindChange() is { } member)
+            {
+                return TransactionErrors.ChangedAndNotPut(entry.Key, member, wasPut: false);
+            }
+        }
+
         return null;
     }
 
     private Entry Add(KeyRange key, int position)
     {
-        Entry entry = new() { Position = position, MayHaveUntrackedReads = hasUntrackedReads };
+        Entry entry = new(key) { Position = position, MayHaveUntrackedReads = hasUntrackedReads };
         entries.Add(key, entry);
         return entry;
     }
@@ -184,8 +221,10 @@ internal sealed class IdentityMap(WriteList writes)
     private int CountWrites(KeyRange key, int position) => OwnWrites.Within(key, writes.Near(key, position)).Length;
 
     /// <summary>What the function has done with one key.</summary>
-    private sealed class Entry
+    private sealed class Entry(KeyRange key)
     {
+        public KeyRange Key => key;
+
         /// <summary>The key's object, or null. A key that is read as several types has a list of them.</summary>
         public TrackedValue? First { get; set; }
 
@@ -200,6 +239,9 @@ internal sealed class IdentityMap(WriteList writes)
 
         /// <summary>Whether the function has put the key, and has not read that value since.</summary>
         public bool IsPutUnread { get; set; }
+
+        /// <summary>Whether a read has returned a value that a put had replaced meanwhile. No later read makes that safe.</summary>
+        public bool HasOutdatedRead { get; set; }
 
         /// <summary>Whether the map was full before it got this key, so that earlier reads may not have been counted.</summary>
         public bool MayHaveUntrackedReads { get; init; }

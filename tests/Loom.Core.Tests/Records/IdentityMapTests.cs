@@ -18,6 +18,55 @@ internal sealed class IdentityMapTests
     private LoomIndex<string, int, Account> byOwner = null!;
 
     [Test]
+    public async Task Parallel_changes_of_one_object_all_count()
+    {
+        await OpenAsync();
+        await store.CommitAsync(t =>
+            Task.WhenAll(
+                Enumerable
+                    .Range(0, 3)
+                    .Select(async _ =>
+                    {
+                        Account account = (await t.GetAsync(accounts, 1))!;
+                        lock (account)
+                        {
+                            account.Balance++;
+                            t.Put(accounts, 1, account);
+                        }
+                    })
+            )
+        );
+        Assert.That((await accounts.GetAsync(1))!.Balance, Is.EqualTo(103));
+    }
+
+    [Test]
+    public async Task A_change_is_not_lost_after_a_move_or_beside_another_class([Values] bool moves)
+    {
+        await OpenAsync();
+        await Assert.ThatAsync(
+            () => store.CommitAsync(ChangeAsync),
+            Throws.InvalidOperationException.With.Message.Contains("Account.Balance")
+        );
+
+        async Task ChangeAsync(LoomTransaction t)
+        {
+            Account account = (await t.GetAsync(accounts, 1))!;
+            if (moves)
+            {
+                t.Delete(accounts, 1);
+                t.Put(accounts, 77, account);
+            }
+
+            account.Balance = 7;
+            if (!moves)
+            {
+                LoomMap<int, Shapes.Nothing> partial = new(store, accounts.Name);
+                t.Put(partial, 1, (await t.GetAsync(partial, 1))!);
+            }
+        }
+    }
+
+    [Test]
     public async Task A_transfer_to_oneself_keeps_the_balance()
     {
         await OpenAsync();
@@ -297,7 +346,7 @@ internal sealed class IdentityMapTests
         const int Count = 90;
         store = SuiteStore.Open();
         LoomMap<int, Item> items = store.Map<int, Item>("items");
-        string name = new('x', IdentityMap.MaxBytesOfQueries / 80);
+        string name = new('x', IdentityMap.MaxBytesOfQueries / IdentityMap.MemoryPerByte / 80);
         await items.LoadAsync(Enumerable.Range(0, Count).Select(id => new Item(name, id)), item => item.Count);
         int kept = 0;
 

@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Store.Model;
+using Loom.Store.Records;
 using Loom.Store.Shapes;
+using Loom.Store.Subscriptions;
 using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -136,6 +138,72 @@ internal sealed class ShapeTests
     }
 
     [Test]
+    public async Task An_upgrade_drops_no_member_that_the_old_version_has_got_since()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, int> map = new(store, "m");
+        map.SetVersion(2);
+        map.ReadVersion(1, LoomSerializer.Json<Account>(), old => old.Amount);
+        await map.PutAsync(2, 0);
+        await store.Map<int, English>("m").PutAsync(1, new(100, "de"));
+
+        await Assert.ThatAsync(
+            () => map.UpdateAsync(1, old => old + 5),
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contains("Language")
+        );
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public void A_new_computed_property_starts_a_copy_of_a_subscription()
+    {
+        Assert.That(Fed<WithComputed>().NeedsCopyAfter(Fed<Account>()), Is.True);
+        Assert.That(Fed<WithComputed>().NeedsCopyAfter(FedType.Read(Fed<WithComputed>().Write())!), Is.False);
+
+        static FedType Fed<T>() =>
+            FedType.Of(1, new(KeyShapes.Of(typeof(int)), new() { [1] = ((IHasShape)LoomSerializer.Json<T>()).Shape }));
+    }
+
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task No_rollback_hides_a_moved_member_from_an_index()
+    {
+        await using SuiteStore test = new();
+        LoomMap<int, Account> stillRunning = new(test.Store, "m");
+        await stillRunning.PutAsync(1, new(7));
+        await stillRunning.DeleteAsync(1);
+        await RunAsync(async map =>
+        {
+            await map.PutAsync(1, new(new(7)));
+            await Wait.UntilAsync(() => test.Store.Local().IndexesOf("m") is [{ VerifiedVersion: 2 }]);
+        });
+
+        await Assert.ThatAsync(
+            () => test.StartProcess().Store.Map<int, Account>("m").InsertAsync(2, new(7)),
+            IsRefused
+        );
+        await stillRunning.PutAsync(2, new(8));
+        await RunAsync(async map =>
+        {
+            await Wait.UntilAsync(() => test.Store.Local().IndexesOf("m") is [{ Problem: not null }]);
+            await Assert.ThatAsync(
+                async () => await map.ByAmount.EqualTo(8).CountAsync(),
+                ErrorCode.IsThrown(LoomErrorCode.IndexNotBuilt)
+            );
+        });
+
+        async Task RunAsync(Func<NestedMap, Task> use)
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddLoom().AddMap<NestedMap>().Services.UseSuiteStore(test.StartProcess());
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            await use(host.Services.GetRequiredService<NestedMap>());
+            await host.StopAsync();
+        }
+    }
+
+    [Test]
     public async Task A_rename_in_two_releases_needs_a_declaration_and_its_rollback_none()
     {
         ILoomStore store = SuiteStore.Open();
@@ -255,6 +323,19 @@ internal sealed class ShapeTests
         );
         await Assert.ThatAsync(async () => await reader.Map<string, Renamed>("m").GetAsync("a"), IsRefused);
         Assert.That(await tenant.Map<string, Account>("m").GetAsync("a"), Is.EqualTo(new Account(1)));
+    }
+
+    private sealed class NestedMap : LoomMap<int, Nested>
+    {
+        public NestedMap(ILoomStore store)
+            : base(store, "m")
+        {
+            SetVersion(2);
+            ReadVersion(1, LoomSerializer.Json<Account>(), old => new(old));
+            ByAmount = AddIndex("amount", one => one.Money!.Amount);
+        }
+
+        public LoomIndex<int, int, Nested> ByAmount { get; }
     }
 
     private sealed record Both(int Amount = 0, int Balance = 0);
