@@ -14,8 +14,8 @@ import tempfile
 
 from side import build
 
-WARM_TURNS = 8
-TURNS = 10
+WARM_TURNS = 12
+TURNS = 24
 
 
 def turn(side, kind):
@@ -31,12 +31,15 @@ def run_pair(programs, samples):
             for i, program in enumerate(programs)
         ]
         kinds = [side.stdout.readline().strip().split(",") for side in sides][0]
+        # All calls warm up before any is measured, because the runtime compiles for many seconds in the background.
         for kind in kinds:
-            for number in range(WARM_TURNS + TURNS):
+            for side in sides * WARM_TURNS:
+                turn(side, kind)
+        for kind in kinds:
+            for number in range(TURNS):
                 order = [0, 1] if number % 2 else [1, 0]
                 results = {i: turn(sides[i], kind) for i in order}
-                if number >= WARM_TURNS:
-                    samples.setdefault(kind, []).append((results[0], results[1]))
+                samples.setdefault(kind, []).append((results[0], results[1]))
         for side in sides:
             side.communicate()
 

@@ -15,7 +15,7 @@ namespace Loom.Store.Mvcc;
 internal sealed class EntryLeaf : EntryNode
 {
     /// <summary>The size beyond which a leaf is split, unless it has only one entry.</summary>
-    public const int FullBytes = 2048;
+    public const int FullBytes = 1024;
 
     /// <summary>About the bytes that the objects of a leaf take, with its place in its parent.</summary>
     private const int OverheadBytes = 160;

@@ -143,6 +143,12 @@ internal sealed partial class EntryTree
                 ArrayBufferWriter<byte> draft = BeginDraft(entries[..offset]);
                 EntryLeaf.Write(draft, key, entry.Shared, life);
                 draft.Write(entry.Rest);
+                if (life.Birth < leaf.Summary.NewestBirth)
+                {
+                    // The newest birth stays, so the rest of the leaf need not be read.
+                    summary = leaf.Summary.With(life) with { Live = leaf.Summary.Live - 1 };
+                    break;
+                }
             }
 
             summary = summary.With(life);
