@@ -1,4 +1,4 @@
-// The native program of test_nuget.py. It tries the common types with a JsonSerializerContext.
+// The native program of test_nuget.py. It tries the common types and a changed class with a JsonSerializerContext.
 using System.Text.Json.Serialization;
 using Loom;
 using Loom.Core.Tests.Values;
@@ -14,11 +14,24 @@ catch (NotSupportedException refusal)
     return 1;
 }
 
-// Declaring an index calls no server. It throws if its expression needs what the compiler has removed.
-await using LoomClient client = new(new LoomClientOptions { Endpoints = ["http://127.0.0.1:1"] });
+// Declaring an index throws if its expression needs what the compiler has removed.
+await using LoomClient client = new(new LoomClientOptions { Endpoints = [args[0]] });
 LoomMap<long, Offer> offers = new(client, "offers", LoomSerializer.Json(OfferJson.Default.Offer));
 offers.AddIndex("name", offer => offer.Name.ToLowerInvariant(), where: offer => offer.Price > 1m);
 offers.AddListIndex("tag", offer => offer.Tags.Where(tag => tag != ""), offer => offer.Day);
+
+await offers.PutAsync(1, new("tea", 2m, ["hot"], DayOfWeek.Monday));
+LoomMap<long, Deal> deals = new(client, "offers", LoomSerializer.Json(OfferJson.Default.Deal));
+await client.CommitAsync(async t => t.Put(deals, 1, (await t.GetAsync(deals, 1))! with { Title = "mate" }));
+Console.WriteLine($"stored: {await client.GetAsync<string>($"offers/r/{1:D20}")}");
+try
+{
+    await new LoomMap<long, Renamed>(client, "offers", LoomSerializer.Json(OfferJson.Default.Renamed)).GetAsync(1);
+}
+catch (LoomException refusal)
+{
+    Console.WriteLine(refusal.Message);
+}
 
 int unexpected = 0;
 foreach (CommonTypes.Case common in CommonTypes.All)
@@ -36,5 +49,20 @@ return unexpected == 0 ? 0 : 1;
 
 internal sealed record Offer(string Name, decimal? Price, List<string> Tags, DayOfWeek Day);
 
+internal sealed record Renamed(string Title, decimal? Price, List<string> Tags, DayOfWeek Day);
+
+[LoomRemoved("Day")]
+internal sealed record Deal(
+    [property: JsonPropertyName("Name")] string Title,
+    decimal? Price,
+    List<string> Tags,
+    int Stock = 3
+)
+{
+    public int Computed => Stock;
+}
+
+[JsonSerializable(typeof(Deal))]
+[JsonSerializable(typeof(Renamed))]
 [JsonSerializable(typeof(Offer))]
 internal sealed partial class OfferJson : JsonSerializerContext;

@@ -161,7 +161,13 @@ class Packages(Case):
         )
         publish = ["dotnet", "publish", project, "-r", "linux-x64", "-v", "q", "-o", project / "out"]
         self.assertNotIn("warning IL", run(*publish, env=QUICK))
-        self.assertIn("0 unexpected", run(project / "out/native"))
+        client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+        urls = ["--listen-client-urls", client, "--initial-cluster", f"default={peer}"]
+        self.wait_for(self.start(node(), "serve", *urls, cwd=project / "out"), "loom: ready")
+        said = run(project / "out/native", client)
+        self.assertIn("0 unexpected", said)
+        self.assertIn('{"Name":"mate","Price":2,"Tags":["hot"],"Day":1,"Stock":3}', said)
+        self.assertIn('Renamed.Title, put [property: JsonPropertyName("Name")]', said)
         run(*publish, "-p:IlcTrimMetadata=true", env=QUICK)
         self.assertIn("Add <IlcTrimMetadata>false</IlcTrimMetadata>", run(project / "out/native", expect=1))
 

@@ -34,7 +34,11 @@ internal sealed record MapClasses(
     /// <summary>Throws ShapeMismatch unless each older version that was ever written has a class that reads it whole.</summary>
     public void RequireUpgrades(MapShape stored, string map)
     {
-        foreach ((int version, ValueShape records) in stored.Versions.Where(one => one.Key < Version))
+        foreach (
+            (int version, ValueShape records) in stored.Versions.Where(one =>
+                one.Key < Version && one.Key <= stored.WrittenVersion
+            )
+        )
         {
             ReadClass reader = Upgrades?.Find(version) ?? throw ShapeErrors.NoUpgrade(map, version);
             if (reader.Records is { } own)

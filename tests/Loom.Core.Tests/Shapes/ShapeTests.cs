@@ -115,7 +115,13 @@ internal sealed class ShapeTests
     public async Task Each_older_version_needs_a_class_that_reads_it_whole()
     {
         ILoomStore store = SuiteStore.Open();
-        await store.Map<int, English>("m").PutAsync(1, new(100));
+        LoomMap<int, English> rolledBack = new(store, "m");
+        rolledBack.SetVersion(2);
+        rolledBack.ReadVersion(1, LoomSerializer.Json<English>(), old => old);
+        rolledBack.KeepWritingVersion(1, LoomSerializer.Json<English>(), value => value);
+
+        // No record gets version 2, so that needs no class below.
+        await rolledBack.PutAsync(1, new(100));
 
         await Assert.ThatAsync(() => ReadAsync<Renamed>(1, old => old.Balance), IsRefused);
         await Assert.ThatAsync(
