@@ -318,7 +318,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.TooManyShapes,
             "too many shapes",
-            "A store holds 8 MiB of shapes, which is about 15,000 maps. A shape outlives the records of its map.",
+            "A store holds 8 MiB of shapes, which is about 12,000 maps of small classes. A shape outlives the records of its map.",
             "Drop those of deleted maps with `loom map drop-shape`. In place of a map for each tenant, use one map whose key starts with the tenant, or set LoomMapOptions.ChecksShape to false."
         ),
         new(

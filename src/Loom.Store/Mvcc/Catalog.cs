@@ -14,7 +14,7 @@ internal sealed class Catalog
 
     /// <summary>
     /// The max size of the indexes, and also of the shapes, because each checkpoint holds the whole catalog. It allows about
-    /// 15,000 usual ones of each.
+    /// 15,000 usual indexes, and 12,000 small shapes.
     /// </summary>
     public const int MaxBytes = 8 << 20;
 
