@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
 using Loom.Store.Transactions;
 
@@ -27,12 +26,8 @@ namespace Loom;
 /// <para>On a local store, <see cref="PlanAsync"/> and <see cref="RangeNow"/> read before
 /// they return. No other method blocks a thread.</para>
 /// </remarks>
-internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, EarlierWrites? group = null)
+internal sealed partial class TransactionReads(ILoomStore store, CancellationToken ct, EarlierWrites? group = null)
 {
-    // It holds the run that the calling code belongs to, or Outside for Loom's own work beside any transaction.
-    private static readonly AsyncLocal<object?> Running = new();
-    private static readonly object Outside = new();
-
     // What the transactions before this one in its group have written. It is null if there are none.
     private readonly EarlierWrites? earlier = group is { IsEmpty: false } ? group : null;
 
@@ -43,54 +38,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     private volatile bool hasEnded;
     private long revision = group?.Revision ?? 0;
 
-    // Completes when all writes that must read first are known.
-    private Task planned = Task.CompletedTask;
-    private ExceptionDispatchInfo? failedWrite;
-
-    // Completes when the code that awaits those writes has also run, up to its next await.
-    private Task resumed = Task.CompletedTask;
-    private OpenReads? open;
-    private IdentityMap? objects;
     private volatile bool hasReadUncommitted;
-
-    /// <summary>
-    /// The reads of the transaction whose function the calling code runs in, or null outside of such a function. It is
-    /// also null in a task that outlives the function.
-    /// </summary>
-    public static TransactionReads? Current =>
-        Running.Value is TransactionReads { hasEnded: false } reads ? reads : null;
-
-    /// <summary>
-    /// Whether the calling code comes from a run that has read a write which is not committed, and may never be. That
-    /// includes a task that outlives the function.
-    /// </summary>
-    public static bool MayKnowUncommitted => Running.Value is TransactionReads { hasReadUncommitted: true };
-
-    /// <summary>Whether the application calls from inside a <c>TransactionScope</c>, which cannot undo Loom's writes.</summary>
-    public static bool IsInScope
-    {
-        get
-        {
-            try
-            {
-                return Running.Value != Outside && System.Transactions.Transaction.Current is not null;
-            }
-            catch (InvalidOperationException)
-            {
-                // The scope is completed, but commits only when it is disposed of.
-                return true;
-            }
-        }
-    }
-
-    /// <summary>The objects that the function has read and put. Use it under <see cref="Gate"/>.</summary>
-    public IdentityMap Objects => objects ??= new(Writes);
-
-    /// <inheritdoc cref="IdentityMap.Lent"/>
-    public Dictionary<object, TrackedValue>? Lent => objects?.Lent;
-
-    /// <summary>The <see cref="Lent"/> of an earlier run of the same call, or null.</summary>
-    public Dictionary<object, TrackedValue>? LentEarlier { get; init; }
 
     public ILoomStore Store => store;
 
@@ -152,122 +100,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// </summary>
     public LoomException? Outage { get; private set; }
 
-    /// <summary>
-    /// The error for the first thing that the function must not do, such as a direct write, or null. The call fails with
-    /// it and is not retried, even if the function has caught it or has not awaited it.
-    /// </summary>
-    public InvalidOperationException? Misuse { get; private set; }
-
-    /// <summary>
-    /// Makes <paramref name="reads"/> serve the calling code's reads of the store (<see cref="Current"/>), until the
-    /// calling async method returns. Pass null to read and write outside of any transaction and <c>TransactionScope</c>.
-    /// </summary>
-    public static void Enter(TransactionReads? reads) => Running.Value = reads ?? Outside;
-
-    /// <summary>
-    /// Throws if a direct write of the caller would bypass its transaction, which may be a function on this store or a
-    /// <c>TransactionScope</c>.
-    /// </summary>
-    public static void ThrowIfInside(ILoomStore written)
-    {
-        ThrowIfInFunction(written);
-        if (IsInScope)
-        {
-            throw TransactionErrors.InTransactionScope();
-        }
-    }
-
-    /// <summary>
-    /// Throws if the caller is the function of a transaction on this store, which must write through its transaction.
-    /// </summary>
-    public static void ThrowIfInFunction(ILoomStore written)
-    {
-        if (Current is { } reads && reads.IsOn(written))
-        {
-            throw reads.Refuse(TransactionErrors.WritesDirectly());
-        }
-    }
-
-    /// <summary>Reads a local store synchronously, and not as a part of the caller's transaction.</summary>
-    public static RangeResult RangeOutside(ILoomLocalStore source, RangeQuery query)
-    {
-        object? caller = Running.Value;
-        Running.Value = null;
-        try
-        {
-            return source.Range(query);
-        }
-        finally
-        {
-            Running.Value = caller;
-        }
-    }
-
-    /// <summary>Calls <see cref="WatchAsync"/> if the caller is a transaction's function.</summary>
-    public static ValueTask<T> WatchCurrentAsync<T>(ValueTask<T> read) =>
-        Current is { } run ? run.WatchAsync(read) : read;
-
-    /// <summary>Makes the call fail with this error (<see cref="Misuse"/>), and returns the error.</summary>
-    public InvalidOperationException Refuse(InvalidOperationException error)
-    {
-        Misuse ??= error;
-        return error;
-    }
-
-    /// <summary>
-    /// Waits for the transaction's writes that are still reading what they replace, and then allows no further read or
-    /// write. It throws if a write has failed, a read is still under way, or an object was changed and not put.
-    /// </summary>
-    public async ValueTask FinishAsync()
-    {
-        while (TryEnd() is { } writing)
-        {
-            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        failedWrite?.Throw();
-        if (!MustRepeat && objects?.FindLostChange() is { } lost)
-        {
-            throw Refuse(lost);
-        }
-    }
-
     /// <summary>Notes that this run was applied, so that all which it has read is committed now.</summary>
     public void NoteCommitted() => hasReadUncommitted = false;
-
-    /// <inheritdoc cref="IdentityMap.Put"/>
-    public void NotePut(KeyRange key, TrackedValue value, int position)
-    {
-        if (
-            value.MutableObject is { } own
-            && LentEarlier?.Remove(own, out TrackedValue? before) == true
-            && before.FindChange() is not null
-        )
-        {
-            throw Refuse(TransactionErrors.ChangedByEarlierRun(key));
-        }
-
-        Objects.Put(key, value, position);
-    }
-
-    /// <summary>Returns the result of a call for which the function waits. The commit fails while it is under way.</summary>
-    public ValueTask<T> WatchAsync<T>(ValueTask<T> read) => read.IsCompleted ? read : AwaitOpenAsync(read);
-
-    public void End()
-    {
-        lock (Gate)
-        {
-            hasEnded = true;
-        }
-    }
-
-    public void ThrowIfEnded()
-    {
-        if (hasEnded)
-        {
-            throw TransactionErrors.Ended();
-        }
-    }
 
     /// <summary>
     /// Starts a read in the transaction, and returns which of the transaction's own writes that read sees. It throws if
@@ -294,34 +128,6 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         _ = Begin(source);
         Interlocked.CompareExchange(ref revision, now.Number, 0);
         return new Revision(Revision);
-    }
-
-    /// <summary>
-    /// Adds a write to the transaction that <paramref name="plan"/> can build only after a read, such as an update. The
-    /// write takes its position among the writes now, and later reads wait for it. If it fails, the whole transaction
-    /// fails, because the transaction's function may not await it.
-    /// </summary>
-    public ValueTask<T> PlanAsync<T>(Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan)
-    {
-        lock (Gate)
-        {
-            // On a local store the write is planned synchronously, because a synchronous read may follow and cannot
-            // wait for it.
-            ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore, IsForWrite = true };
-            Writes.Reserve();
-            ValueTask<T> filling = FillAsync(at, plan);
-            if (filling.IsCompletedSuccessfully)
-            {
-                return filling;
-            }
-
-            Task<T> task = filling.AsTask();
-            planned = planned.IsCompleted ? task : Task.WhenAll(planned, task);
-            TaskCompletionSource<T> result = new();
-            Task resuming = ResumeAsync(task, result);
-            resumed = resumed.IsCompleted ? resuming : Task.WhenAll(resumed, resuming);
-            return new(result.Task);
-        }
     }
 
     /// <summary>
@@ -540,55 +346,6 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>Waits until the writes before a position are known, and throws if a write has failed.</summary>
-    public async ValueTask WaitForWritesAsync(ReadPosition at)
-    {
-        OpenReads? waiting = at.Planned.IsCompleted || at.IsForWrite ? null : BeginWait();
-        await at.Planned.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (waiting is not null)
-        {
-            await waiting.EndAsync();
-        }
-
-        failedWrite?.Throw();
-    }
-
-    /// <summary>
-    /// Passes the result of a write on, which runs the code that awaits it. The commit waits for this too, because in a
-    /// helper that was not awaited, that code may make the second half of the writes.
-    /// </summary>
-    private static async Task ResumeAsync<T>(Task<T> write, TaskCompletionSource<T> result)
-    {
-        await ((Task)write).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        result.SetFromTask(write);
-
-        // The commit throws this error, so it is observed even if the function does not await the write.
-        _ = result.Task.Exception;
-    }
-
-    private OpenReads BeginWait()
-    {
-        lock (Gate)
-        {
-            open ??= new OpenReads();
-            open.Begin();
-            return open;
-        }
-    }
-
-    private async ValueTask<T> AwaitOpenAsync<T>(ValueTask<T> read)
-    {
-        OpenReads waiting = BeginWait();
-        try
-        {
-            return await read.ConfigureAwait(false);
-        }
-        finally
-        {
-            await waiting.EndAsync();
-        }
-    }
-
     private void NoteSeen(IReadOnlyList<KeyValue> pairs, ReadPosition at)
     {
         if (at.HidesKeys)
@@ -696,46 +453,6 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
 
     private bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
-
-    /// <summary>
-    /// Closes the transaction for reads and writes, and returns null. If a write is still reading what it replaces, it
-    /// instead returns the task to wait for.
-    /// </summary>
-    private Task? TryEnd()
-    {
-        lock (Gate)
-        {
-            if (open is { Any: true } && !MustRepeat)
-            {
-                throw Refuse(TransactionErrors.ReadNotAwaited());
-            }
-
-            hasEnded |= resumed.IsCompleted;
-            return hasEnded ? null : resumed;
-        }
-    }
-
-    private async ValueTask<T> FillAsync<T>(
-        ReadPosition at,
-        Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan
-    )
-    {
-        try
-        {
-            (Operation write, T result) = await plan(at).ConfigureAwait(false);
-            lock (Gate)
-            {
-                at.Writes.Fill(at.Count, write);
-            }
-
-            return result;
-        }
-        catch (Exception exception)
-        {
-            Interlocked.CompareExchange(ref failedWrite, ExceptionDispatchInfo.Capture(exception), null);
-            throw;
-        }
-    }
 
     /// <summary>
     /// Reads ranges from the store, adds the conditions that detect a change of them at the commit, and applies the

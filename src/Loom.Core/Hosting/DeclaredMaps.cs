@@ -22,7 +22,7 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
-        // Describing the classes takes no time from the wait for the cluster.
+        // Reflection on the classes may be slow, so it runs before the wait for the cluster starts to count.
         foreach (MapIndexes map in maps)
         {
             map.Shape.Prepare();

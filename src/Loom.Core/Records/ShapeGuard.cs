@@ -67,11 +67,7 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     public Task CheckEventAsync(ILoomStore store, CancellationToken ct) =>
         Allows(store, ShapeUse.ReadRecord)
             ? Task.CompletedTask
-            : RetryAsync(
-                () => CheckReadAsync(store, hasRecord: true, ct),
-                error => error.IsTransient ? RetryAfter : null,
-                ct
-            );
+            : RetryAsync(() => CheckReadAsync(store, hasRecord: true, ct), PauseIfTransient, ct);
 
     /// <summary>Checks for a host that starts. Its replica may be far behind, so this waits until the cluster answers.</summary>
     /// <returns>The error that a write would get, or null. It is not thrown, because the host may only read.</returns>
@@ -85,7 +81,7 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
         ShapeCheck check = CheckOf(store);
         await RetryAsync(
                 () => check.CompareAsync(store, ShapeUse.UseKeys, ReadConsistency.Linearizable, ct),
-                error => error.IsTransient ? RetryAfter : null,
+                PauseIfTransient,
                 ct
             )
             .ConfigureAwait(false);
@@ -98,6 +94,8 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     /// <param name="ct">Stops the waiting.</param>
     public Task CheckWriteAsync(ILoomStore store, Func<LoomException, TimeSpan?>? pauseAfter, CancellationToken ct) =>
         RetryAsync(() => CheckOf(store).RecordAsync(store, ct), pauseAfter, ct);
+
+    private static TimeSpan? PauseIfTransient(LoomException error) => error.IsTransient ? RetryAfter : null;
 
     private static ShapeUse UseOf(bool hasRecord) => hasRecord ? ShapeUse.ReadRecord : ShapeUse.UseKeys;
 

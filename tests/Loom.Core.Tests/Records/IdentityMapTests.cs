@@ -70,7 +70,8 @@ internal sealed class IdentityMapTests
     public async Task A_transfer_to_oneself_keeps_the_balance()
     {
         await OpenAsync();
-        (int fromId, int toId) = (1, 1);
+        int fromId = 1;
+        int toId = 1;
 
         // sample: one-object
         await store.CommitAsync(async t =>

@@ -262,7 +262,8 @@ internal sealed class ShapeTests
         );
 
         CachingFixed value = new([1]);
-        (int sum, Guid id) = (value.Sum, value.Id);
+        int sum = value.Sum;
+        Guid id = value.Id;
         value.Parts.Add(2);
         await store.Map<int, CachingFixed>("m").PutAsync(1, value);
         CachingFixed read = (await store.Map<int, CachingFixed>("m").GetAsync(1))!;
