@@ -1,5 +1,6 @@
 using Loom.Store.Diagnostics;
 using Loom.Store.Records;
+using Loom.Store.Shapes;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -81,9 +82,10 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
             }
         }
         catch (Exception error)
-            when (error is ObjectDisposedException or LoomException { Code: not LoomErrorCode.ShapeMismatch })
+            when (error is ObjectDisposedException or LoomException && !ShapeErrors.BlamesClass(error))
         {
-            // The store cannot be asked, as with a wrong password. The deployment logs that, and the map's first call checks.
+            // Each release would get this error, as with a wrong password or an unreadable shape. If it stopped all hosts,
+            // no quorum might be left for the repair. The map's own calls check again, and fail.
         }
     }
 }

@@ -17,8 +17,13 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public static LoomException Unreadable(string map) =>
         new(
             LoomErrorCode.ShapeMismatch,
-            $"The stored shape of the map '{map}' cannot be read. Nothing was applied. Drop it with `loom map drop-shape`. The next write then stores the shape of its class."
+            $"The stored shape of the map '{map}' cannot be read. Nothing was applied. Drop it with `loom map drop-shape`. The next write then stores the shape of its class.",
+            inner: new FormatException("The bytes are no shape.")
         );
+
+    /// <summary>Returns whether an error says that the application's class is wrong, and not the store or its shape.</summary>
+    public static bool BlamesClass(Exception error) =>
+        error is LoomException { Code: LoomErrorCode.ShapeMismatch, InnerException: null };
 
     public static LoomException NoUpgrade(string map, int version) =>
         new(

@@ -253,6 +253,38 @@ internal sealed class ShapeTests
     }
 
     [Test]
+    public async Task A_key_of_another_form_works_in_a_copy_of_the_map()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Account> old = new(store, "m");
+        await old.PutAsync(1, new(100));
+        await Assert.ThatAsync(
+            async () => await store.Map<string, Account>("m").GetAsync("1"),
+            IsRefused.And.Message.Contains("another name")
+        );
+
+        LoomMap<string, Account> copy = new(store, "copy");
+        await foreach (LoomRecord<int, Account> record in old.All())
+        {
+            await copy.PutAsync($"{record.Key}", record.Value);
+        }
+
+        Assert.That(await copy.GetAsync("1"), Is.EqualTo(new Account(100)));
+    }
+
+    [Test]
+    public async Task A_fixed_date_is_a_default_once_it_is_declared()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Account>("m").PutAsync(1, new());
+        await Assert.ThatAsync(
+            async () => await store.Map<int, WithDay>("m").GetAsync(1),
+            IsRefused.And.Message.Contains("[DefaultValue]")
+        );
+        Assert.That((await store.Map<int, WithFixedDay>("m").GetAsync(1))!.Day.Year, Is.EqualTo(2020));
+    }
+
+    [Test]
     public async Task A_private_cache_must_be_declared()
     {
         ILoomStore store = SuiteStore.Open();
@@ -343,6 +375,12 @@ internal sealed class ShapeTests
         }
 
         public LoomIndex<int, int, Nested> ByAmount { get; }
+    }
+
+    private sealed record WithFixedDay(int Amount)
+    {
+        [System.ComponentModel.DefaultValue(typeof(DateOnly), "2020-01-01")]
+        public DateOnly Day { get; init; } = new(2020, 1, 1);
     }
 
     private sealed record Both(int Amount = 0, int Balance = 0);

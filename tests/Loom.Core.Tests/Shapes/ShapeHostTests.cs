@@ -1,0 +1,71 @@
+using Loom.Store.Model;
+using Loom.Store.Tests.Hosting;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Shapes;
+
+/// <summary>When the check of a shape may keep a host from running, although that host may be a voter (rule X8).</summary>
+internal sealed class ShapeHostTests
+{
+    [Test]
+    public async Task An_unreadable_shape_stops_no_host_because_its_repair_needs_a_quorum()
+    {
+        await using LoomTestStore test = new();
+        byte[] broken = [1];
+        await test.Store.TransactAsync(StoredShape.Replace(new("m"), old: default, broken));
+        using IHost host = await StartAsync<Account>(test.StartProcess());
+        LoomMap<int, Account> map = host.Services.GetRequiredService<LoomMap<int, Account>>();
+        await Assert.ThatAsync(
+            () => map.PutAsync(1, new()),
+            Throws.InstanceOf<LoomException>().With.Message.Contains("drop-shape")
+        );
+
+        await test.Store.TransactAsync(StoredShape.Replace(new("m"), broken, next: default));
+        await map.PutAsync(1, new());
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task A_host_that_can_only_read_starts_with_a_warning()
+    {
+        await using LoomTestStore test = new();
+        await test.Store.Map<int, Needy>("m").PutAsync(1, new(1, "en"));
+        using WarningLines warnings = new();
+        using IHost host = await StartAsync<Account>(test.StartProcess(), warnings);
+        await Wait.UntilAsync(() => warnings.Text.Contains("each put will fail", StringComparison.Ordinal));
+        await host.StopAsync();
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_host_starts_without_a_quorum_and_stops_once_the_cluster_refuses_its_class()
+    {
+        await using LoomTestCluster cluster = new();
+        await cluster[cluster.Leader!].Map<int, Account>("m").PutAsync(1, new());
+        string follower = cluster.Datacenters.First(name => name != cluster.Leader);
+        cluster.Cut(follower);
+        using IHost host = await StartAsync<Renamed>(cluster.StartProcess(follower));
+        CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        Assert.That(stopping.IsCancellationRequested, Is.False);
+
+        cluster.Heal();
+        await Wait.UntilAsync(() => stopping.IsCancellationRequested);
+        await host.StopAsync();
+    }
+
+    private static async Task<IHost> StartAsync<T>(LoomTestProcess process, ILoggerFactory? logs = null)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(logs ?? NullLoggerFactory.Instance);
+        builder.Services.AddLoom().AddMap<int, T>("m").Services.UseLoomTestStore(process);
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+}
