@@ -1,6 +1,7 @@
 using Loom.Store.Model;
 using Loom.Store.Tests.Hosting;
 using Loom.Testing;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -11,15 +12,17 @@ using NUnit.Framework;
 namespace Loom.Core.Tests.Shapes;
 
 /// <summary>When the check of a shape may keep a host from running, although that host may be a voter (rule X8).</summary>
+[OnEachStore]
 internal sealed class ShapeHostTests
 {
     [Test]
+    [Needs(Need.Memory)]
     public async Task An_unreadable_shape_stops_no_host_because_its_repair_needs_a_quorum()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         byte[] broken = [1];
         await test.Store.TransactAsync(StoredShape.Replace(new("m"), old: default, broken));
-        using IHost host = await StartAsync<Account>(test.StartProcess());
+        using IHost host = await StartAsync<Account>(services => services.UseSuiteStore(test.StartProcess()));
         LoomMap<int, Account> map = host.Services.GetRequiredService<LoomMap<int, Account>>();
         await Assert.ThatAsync(
             () => map.PutAsync(1, new()),
@@ -32,25 +35,29 @@ internal sealed class ShapeHostTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
     public async Task A_host_that_can_only_read_starts_with_a_warning()
     {
-        await using LoomTestStore test = new();
+        await using SuiteStore test = new();
         await test.Store.Map<int, Needy>("m").PutAsync(1, new(1, "en"));
         using WarningLines warnings = new();
-        using IHost host = await StartAsync<Account>(test.StartProcess(), warnings);
+        using IHost host = await StartAsync<Account>(services => services.UseSuiteStore(test.StartProcess()), warnings);
         await Wait.UntilAsync(() => warnings.Text.Contains("each put will fail", StringComparison.Ordinal));
         await host.StopAsync();
     }
 
     [Test]
     [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
     public async Task A_host_starts_without_a_quorum_and_stops_once_the_cluster_refuses_its_class()
     {
         await using LoomTestCluster cluster = new();
         await cluster[cluster.Leader!].Map<int, Account>("m").PutAsync(1, new());
         string follower = cluster.Datacenters.First(name => name != cluster.Leader);
         cluster.Cut(follower);
-        using IHost host = await StartAsync<Renamed>(cluster.StartProcess(follower));
+        using IHost host = await StartAsync<Renamed>(services =>
+            services.UseLoomTestStore(cluster.StartProcess(follower))
+        );
         CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         Assert.That(stopping.IsCancellationRequested, Is.False);
 
@@ -59,11 +66,12 @@ internal sealed class ShapeHostTests
         await host.StopAsync();
     }
 
-    private static async Task<IHost> StartAsync<T>(LoomTestProcess process, ILoggerFactory? logs = null)
+    private static async Task<IHost> StartAsync<T>(Action<IServiceCollection> useStore, ILoggerFactory? logs = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton(logs ?? NullLoggerFactory.Instance);
-        builder.Services.AddLoom().AddMap<int, T>("m").Services.UseLoomTestStore(process);
+        builder.Services.AddLoom().AddMap<int, T>("m");
+        useStore(builder.Services);
         IHost host = builder.Build();
         await host.StartAsync();
         return host;
