@@ -1,8 +1,9 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// The job was cancelled, or has passed its deadline. Each call that a workflow awaits at that moment throws it. Your
-/// <c>catch</c> and <c>finally</c> blocks may then take further steps to clean up.
+/// The job was cancelled or has passed its deadline, or a race or a fan-out has stopped this branch of its workflow.
+/// Each open call throws it, and so does each later one. To take further steps in a <c>catch</c> or <c>finally</c>
+/// block, use <see cref="WorkflowContext.CleanUpAsync"/>.
 /// </summary>
 /// <remarks>
 /// A cancel is final. Even if the workflow catches this and returns, the job is undone and does not count as done. A

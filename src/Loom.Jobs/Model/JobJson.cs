@@ -12,6 +12,7 @@ namespace Loom.Jobs;
     IgnoreReadOnlyProperties = true
 )]
 [JsonSerializable(typeof(JobFailure[]))]
+[JsonSerializable(typeof(ExportedJob))]
 [JsonSerializable(typeof(JobSchedule))]
 [JsonSerializable(typeof(JobWorkerInfo))]
 internal sealed partial class JobJson : JsonSerializerContext;

@@ -295,6 +295,7 @@ internal sealed partial record JobRecord
             Turn = 0,
             Suspects = null,
             Causes = null,
+            UndoError = EndsAs is null ? null : UndoError,
             IsStoppedByParent = false,
             Termination = EndsAs is null ? JobTermination.None : Termination,
             DueAt = null,

@@ -1,4 +1,6 @@
+using System.Security.Cryptography;
 using System.Text.Json;
+using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
@@ -116,7 +118,7 @@ internal sealed partial record JobRecord
     /// <inheritdoc cref="StepRecord.Causes"/>
     public string? Causes { get; set; }
 
-    /// <summary>Why an undo has failed for good, or null if none has.</summary>
+    /// <summary>Why an undo or a clean-up has failed for good, or null if none has.</summary>
     public string? UndoError { get; set; }
 
     /// <summary>
@@ -131,6 +133,11 @@ internal sealed partial record JobRecord
     /// <summary>The version of the workflow that last suspended the job.</summary>
     public int Version { get; set; }
 
+    /// <summary>
+    /// The version of the workflow that has last started the job again with an empty journal. No older one may run it.
+    /// </summary>
+    public int MinVersion { get; set; }
+
     /// <summary>When a worker last claimed the job.</summary>
     public DateTimeOffset? ClaimedAt { get; set; }
 
@@ -141,8 +148,8 @@ internal sealed partial record JobRecord
 
     /// <summary>
     /// The stop keys of all ancestors (see <see cref="JobKeys.StopKeyOf"/>), one in each line. No worker starts the job
-    /// while one of these keys exists (rule J13). It is null if the job is not a child, or if a stopped parent has
-    /// called it to clean up.
+    /// while one of these keys exists (rule J13). It is null if the job is not a child, or if its parent has
+    /// called it in a clean-up.
     /// </summary>
     public string? StopKeys { get; set; }
 
@@ -238,6 +245,12 @@ internal sealed partial record JobRecord
 
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
+    /// <summary>
+    /// Returns a hash of the job's identity and <paramref name="part"/>. It is the same in each attempt and replay,
+    /// also after a restore from a backup, and changes when the job restarts from the top.
+    /// </summary>
+    public byte[] HashOf(string id, string part) => SHA256.HashData(KeyText.Bytes($"{Nonce} {Restarts} {id}\t{part}"));
+
     public JobInfo ToInfo(string queue, string id) =>
         new()
         {
@@ -320,6 +333,7 @@ internal sealed partial record JobRecord
         job.Unread = fields.Of(job.Unread);
         job.Signals = fields.Of(job.Signals);
         job.Version = fields.Of(job.Version);
+        job.MinVersion = fields.Of(job.MinVersion);
         job.ClaimedAt = fields.Of(job.ClaimedAt);
         job.Termination = (JobTermination)fields.Of((int)job.Termination);
         job.IsStoppedByParent = fields.Of(job.IsStoppedByParent);
@@ -334,7 +348,9 @@ internal sealed partial record JobRecord
             return Unread;
         }
 
-        return UndoError is null ? Error : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
+        return UndoError is null || EndsAs is null
+            ? UndoError ?? Error
+            : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
     }
 
     private JobFailure[] ReadFailures()

@@ -20,4 +20,16 @@ public enum JobStepKind
 
     /// <summary>The point at which the workflow has received the cancel of its job.</summary>
     Cancel = 4,
+
+    /// <summary>A wait for a condition, which the workflow has made with <c>WaitUntilAsync</c>.</summary>
+    Condition = 5,
+
+    /// <summary>The point at which a race or a fan-out has stopped the steps and children of its other branches.</summary>
+    Stop = 6,
+
+    /// <summary>The point at which a race has undone its losers.</summary>
+    Undo = 7,
+
+    /// <summary>A clean-up that has failed or was refused. One that succeeds has only the entries of its calls.</summary>
+    CleanUp = 8,
 }

@@ -13,6 +13,9 @@ public sealed class StepFailedException(string stepName, string message) : JobFa
     /// </summary>
     public string StepName => stepName;
 
+    /// <summary>The key of the failed call in its job's journal, or null if the application has made this exception.</summary>
+    internal string? Key { get; init; }
+
     /// <inheritdoc cref="StepRecord.Causes"/>
     internal string? Causes { get; init; }
 

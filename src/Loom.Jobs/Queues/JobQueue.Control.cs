@@ -31,8 +31,8 @@ public sealed partial class JobQueue
     }
 
     /// <summary>
-    /// Counts the failed undo (compensation) of a dead job as done, because you have done it by hand. The undos of the
-    /// earlier steps then run.
+    /// Counts the failed undo (compensation) or clean-up of a dead job as done, because you have done it by hand. The
+    /// job then continues after it.
     /// </summary>
     /// <param name="id">The id of the job. For an undo in a child, give the id of the topmost job.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
@@ -41,7 +41,7 @@ public sealed partial class JobQueue
         ChangeAsync(
             id,
             (JobRecord job) =>
-                job is { State: JobState.Dead, EndsAs: not null, ParentData: null, Kind: not null }
+                job is { State: JobState.Dead, UndoError: not null, ParentData: null, Kind: not null }
                     ? job.Revived(time.GetUtcNow()) with
                     {
                         SkipsUndoBefore = job.Round + 1,

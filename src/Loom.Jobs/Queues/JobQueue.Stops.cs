@@ -28,7 +28,22 @@ public sealed partial class JobQueue
     {
         StepEntries entries = new();
         await Reads.StepsAsync(parent, entries, token).ConfigureAwait(false);
-        foreach (StepRecord[] some in entries.All.Where(entry => entry.IsOpenChild).Chunk(SharedEntries.MostInEntry))
+        bool isForced = parent.Termination != JobTermination.None;
+        IEnumerable<StepRecord> open = entries.All.Where(entry =>
+            entry.IsOpenChild && (isForced || JobRecord.Read(entry.Child).StopKeys is not null)
+        );
+        await StopChildrenAsync(id, parent, open, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Stops those children of a job that these entries of its journal stand for.</summary>
+    internal async Task StopChildrenAsync(
+        string id,
+        JobRecord parent,
+        IEnumerable<StepRecord> children,
+        CancellationToken token
+    )
+    {
+        foreach (StepRecord[] some in children.Chunk(SharedEntries.MostInEntry))
         {
             await Task.WhenAll(some.Select(StopAsync)).ConfigureAwait(false);
         }
@@ -42,7 +57,7 @@ public sealed partial class JobQueue
             {
                 await queue.TerminateAsync(childId, child.Nonce, parent.Termination, token).ConfigureAwait(false);
             }
-            else if (child.StopKeys is not null)
+            else
             {
                 JobRecord? Stopped(JobRecord job) =>
                     job is { IsOpen: true, EndsAs: null } && job.Nonce == child.Nonce ? job.StoppedByParent() : null;

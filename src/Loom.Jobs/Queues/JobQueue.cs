@@ -174,7 +174,13 @@ public sealed partial class JobQueue
         return
         [
             .. entries
-                .All.Where(step => step is not { Kind: JobStepKind.Cancel, HasEnded: false })
+                .All.Where(step =>
+                    step
+                        is not (
+                            { State: JobState.Cancelled }
+                            and ({ Kind: JobStepKind.Cancel } or { IsBookkeeping: true })
+                        )
+                )
                 .OrderBy(step => step.StartedAt)
                 .ThenBy(step => step.Order)
                 .Select(step => step.ToInfo(job!.Record)),

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
@@ -6,9 +7,6 @@ namespace Loom.Jobs;
 // (docs/embed/job-steps.md).
 public sealed partial class WorkflowContext
 {
-    // How many waits the workflow has made for each kind of signal. Their numbers identify them in a replay.
-    private readonly Dictionary<string, int> signalWaits = [];
-
     /// <summary>
     /// Runs a function as a durable step, and stores its result. Loom replays the workflow from its first line after
     /// each wait, failure and takeover. In a replay, a finished step returns its stored result and does not run again.
@@ -120,50 +118,6 @@ public sealed partial class WorkflowContext
         CommitWithStep(JobContext.WithoutResult(build));
 
     /// <summary>
-    /// Waits durably, in place of <c>Task.Delay</c>. A job that only waits is suspended and frees its worker, but keeps
-    /// its place among the jobs of its <see cref="JobOptions.OrderKey"/>.
-    /// </summary>
-    /// <param name="name">Identifies the wait in a replay. Each step and wait of a job needs its own name.</param>
-    /// <param name="delay">
-    /// How long to wait, at most 100 years. It counts from <see cref="UtcNow"/>. A negative delay ends
-    /// at once.
-    /// </param>
-    public Task DelayAsync(string name, TimeSpan delay)
-    {
-        delay = NotNegative(delay);
-        JobOptions.CheckWait(delay);
-        return Add<NoResult?>(new(JobStepKind.Sleep, name) { Delay = delay });
-    }
-
-    /// <summary>
-    /// Waits durably for the next signal of a type, which a caller sends with <c>JobQueue.SignalAsync</c>. Each signal
-    /// is delivered once, in the order of sending, also if it arrived before the wait.
-    /// </summary>
-    /// <param name="timeout">
-    /// How long to wait from <see cref="UtcNow"/>: at most 100 years, or <see cref="Timeout.InfiniteTimeSpan"/>.
-    /// </param>
-    /// <returns>
-    /// The signal. A wait takes one only while you await it, so the loser of a <c>Task.WhenAny</c> takes none.
-    /// </returns>
-    /// <exception cref="StepFailedException">
-    /// No signal arrived in time. A later one is kept for the next wait.
-    /// </exception>
-    /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
-    public Task<T> WaitForSignalAsync<T>(TimeSpan timeout)
-    {
-        timeout = timeout == Timeout.InfiniteTimeSpan ? JobRecord.LongestWait : NotNegative(timeout);
-        JobOptions.CheckWait(timeout);
-        string kind = JobKindAttribute.OfSignal<T>();
-        int number = signalWaits.GetValueOrDefault(kind) + 1;
-        if (replay.AcceptsCall())
-        {
-            signalWaits[kind] = number;
-        }
-
-        return Add<T>(new(JobStepKind.Signal, $"{kind}#{number}") { Delay = timeout, SignalKind = kind });
-    }
-
-    /// <summary>
     /// Enqueues a child job once, and waits durably until it is done. Any server may run the child. If this job is
     /// undone, an open child is cancelled, and the steps of a finished child are undone.
     /// </summary>
@@ -195,19 +149,19 @@ public sealed partial class WorkflowContext
     {
         if (queue is null)
         {
-            Held.Worker.Queue.RequireKnown(
+            Job.Held?.Worker.Queue.RequireKnown(
                 JobKindAttribute.Or<TJob>(options?.Kind),
                 "name the queue in CallChildAsync"
             );
         }
 
-        queue ??= Held.Keys.Queue;
+        queue ??= Job.Keys.Queue;
         JobKeys.CheckName(queue, nameof(queue));
         string id = Id + JobKeys.ChildSeparator + name;
         JobKeys.CheckId(id, nameof(name));
-        string? orders = Held.Record.OrderKey is { } own
-            ? $"{Held.Record.ParentOrders}\n{Held.Keys.Queue}/{own}"
-            : Held.Record.ParentOrders;
+        string? orders = Job.Record.OrderKey is { } own
+            ? $"{Job.Record.ParentOrders}\n{Job.Keys.Queue}/{own}"
+            : Job.Record.ParentOrders;
         if (options?.Id is not null || orders?.Split('\n').Contains($"{queue}/{options?.OrderKey}") == true)
         {
             throw new ArgumentException(
@@ -216,24 +170,27 @@ public sealed partial class WorkflowContext
             );
         }
 
-        JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Held.Store.Time.GetUtcNow(), Held.Record) with
+        JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Job.Now, Job.Record) with
         {
-            Nonce = BitConverter.ToInt64(Held.HashOf(id)),
-            ParentQueue = Held.Keys.Queue,
+            Nonce = BitConverter.ToInt64(Job.Record.HashOf(Id, id)),
+            ParentQueue = Job.Keys.Queue,
             ParentOrders = orders,
-            ParentData = Held.Keys.DataOf(Held.Record).Text(""),
+            ParentData = Job.Keys.DataOf(Job.Record).Text(""),
         };
-        if (record.ConcurrencyKey is null && queue == Held.Keys.Queue)
+        if (record.ConcurrencyKey is null && queue == Job.Keys.Queue)
         {
             record = record with
             {
-                ConcurrencyKey = Held.Record.ConcurrencyKey,
-                ConcurrencyLimit = Held.Record.ConcurrencyLimit,
+                ConcurrencyKey = Job.Record.ConcurrencyKey,
+                ConcurrencyLimit = Job.Record.ConcurrencyLimit,
             };
         }
 
         return Add<TResult>(
-            new(JobStepKind.Child, name) { Child = (queue, NewJob.Of(id, record, Held.Worker.Queue.ToBytes(payload))) }
+            new(JobStepKind.Child, name)
+            {
+                Child = (queue, NewJob.Of(id, record, StoreJson.Of<TJob>(Job.Json).Write(payload))),
+            }
         );
     }
 
@@ -244,18 +201,13 @@ public sealed partial class WorkflowContext
     public Task CallChildAsync<TJob>(string name, TJob payload, JobOptions? options = null, string? queue = null) =>
         CallChildAsync<TJob, NoResult?>(name, payload, options, queue);
 
-    /// <summary>
-    /// Turns a negative wait into zero. It is not an error, because a workflow may compute the time until a date that
-    /// has passed.
-    /// </summary>
-    private static TimeSpan NotNegative(TimeSpan wait) => wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
-
     private Task<T> AddStep<T>(
         string name,
         Func<CancellationToken, Task<T>> run,
         Func<object?, CancellationToken, Task>? undo,
         bool undoNeedsResult,
-        StepOptions? options
+        StepOptions? options,
+        StepInput? input = null
     )
     {
         ArgumentNullException.ThrowIfNull(run);
@@ -264,11 +216,12 @@ public sealed partial class WorkflowContext
         return Add<T>(
             new(JobStepKind.Step, name)
             {
-                Options = options ?? new(),
+                Options = options ?? StepOptions.Default,
+                Input = input,
                 Run = async token =>
                 {
                     T value = await run(token).ConfigureAwait(false);
-                    return () => JobValues.Write(value, Held.Store.JsonOptions);
+                    return () => JobValues.Write(value, Job.Json);
                 },
                 Undo = undo,
                 UndoNeedsResult = undoNeedsResult,
@@ -276,37 +229,9 @@ public sealed partial class WorkflowContext
         );
     }
 
-    /// <summary>
-    /// Registers a call with the replay, and returns the task that the replay completes with the call's result.
-    /// </summary>
     private Task<T> Add<T>(StepCall call)
     {
         JobKeys.CheckNewId(call.Name, "name");
-        TaskCompletionSource<T> end = new();
-        call.Read = bytes =>
-            typeof(T) == typeof(NoResult)
-                ? null
-                : JobValues.ReadRequired<T>(
-                    $"The value of the {StepRecord.SubjectOf(call.Kind, call.Name)}",
-                    bytes,
-                    Held.Store.JsonOptions
-                );
-        call.End = (value, failure) =>
-        {
-            if (failure is null)
-            {
-                end.TrySetResult(value is T typed ? typed : default!);
-            }
-            else
-            {
-                end.TrySetException(failure);
-            }
-        };
-        call.Task = end.Task;
-        replay.Add(call);
-        return end.Task;
+        return replay.AddAsync<T>(call);
     }
-
-    // The result type of a call that has no result. Its only value is null.
-    private sealed class NoResult;
 }

@@ -11,18 +11,22 @@ namespace Loom.Jobs;
 /// </summary>
 /// <remarks>
 /// A step that has failed for good throws <see cref="StepFailedException"/>, and a cancel throws
-/// <see cref="JobCanceledException"/>. So <c>catch</c> and <c>finally</c> run, and may take further steps. They do not
-/// run when the job leaves its worker to wait.
+/// <see cref="JobCanceledException"/>. So <c>catch</c> and <c>finally</c> run, and may call
+/// <see cref="CleanUpAsync"/>. They do not run when the job leaves its worker to wait.
 /// </remarks>
 public sealed partial class WorkflowContext
 {
     private readonly Replay replay;
     private readonly HashSet<string> idNames = [];
 
+    // What the workflow wants stored with its completion, and in which branch. That of a loser of a race is dropped.
+    private readonly List<(Branch Branch, byte[] Value)> results = [];
+    private readonly List<(Branch Branch, Func<LoomTransaction, Task> Build)> completions = [];
+
     internal WorkflowContext(Replay replay) => this.replay = replay;
 
     /// <summary>The job's id.</summary>
-    public string Id => Held.Id;
+    public string Id => Job.Id;
 
     /// <inheritdoc cref="JobContext.Payload"/>
     public ReadOnlyMemory<byte> Payload => replay.Job.Payload;
@@ -31,7 +35,7 @@ public sealed partial class WorkflowContext
     /// The time to use in place of <see cref="DateTime.UtcNow"/>. In the workflow, it is the time at which the last
     /// step or wait has ended, and so is the same in each replay. Inside a step, it is the current time.
     /// </summary>
-    public DateTimeOffset UtcNow => Attempt is null ? replay.Now : Held.Store.Time.GetUtcNow();
+    public DateTimeOffset UtcNow => Attempt is null ? replay.Now : Job.Now;
 
     /// <summary>
     /// A logger that leaves out what an earlier run of the workflow has logged. Its category is
@@ -40,7 +44,7 @@ public sealed partial class WorkflowContext
     public ILogger Logger =>
         field ??= new ReplayLogger(
             replay,
-            Held.Worker.Options.LoggerFactory?.CreateLogger(JobLog.Category + ".Workflow") ?? NullLogger.Instance
+            Job.Held?.Worker.Options.LoggerFactory?.CreateLogger(JobLog.Category + ".Workflow") ?? NullLogger.Instance
         );
 
     /// <summary>
@@ -55,7 +59,7 @@ public sealed partial class WorkflowContext
         get
         {
             StepAttempt attempt = RequireAttempt(nameof(IdempotencyKey));
-            return Held.IdempotencyKeyOf($"{attempt.IsUndo} {attempt.Name}");
+            return attempt.Held.IdempotencyKeyOf($"{attempt.IsUndo} {attempt.Name}");
         }
     }
 
@@ -73,22 +77,26 @@ public sealed partial class WorkflowContext
     /// <exception cref="InvalidOperationException">The caller is not inside a step.</exception>
     public FencedStore Fenced => RequireAttempt(nameof(Fenced)).Held.Fenced;
 
-    internal ReadOnlyMemory<byte> Result { get; private set; }
+    internal ReadOnlyMemory<byte> Result => results.FindLast(static one => !one.Branch.IsLost).Value;
 
     /// <summary>The workflow's own writes for the transaction that completes the job.</summary>
-    internal Func<LoomTransaction, Task>? Completion { get; private set; }
+    internal Func<LoomTransaction, Task>? Completion => completions.Count == 0 ? null : BuildCompletionAsync;
 
     /// <summary>
     /// The payload with which the job continues as new, or null if the workflow has not asked for that.
     /// </summary>
     internal ReadOnlyMemory<byte>? Successor { get; private set; }
 
-    private HeldJob Held => replay.Job.Held;
+    private ReplayedJob Job => replay.Job;
 
-    private StepAttempt? Attempt => StepAttempt.Of(replay.Job);
+    private StepAttempt? Attempt => Job.Attempt;
 
     /// <inheritdoc cref="JobContext.GetPayload"/>
-    public T GetPayload<T>() => replay.Job.GetPayload<T>();
+    public T GetPayload<T>()
+    {
+        JobKindAttribute.Require<T>(Id, Job.Record.Kind);
+        return JobValues.Read<T>("The payload", Payload, Job.Json);
+    }
 
     /// <summary>
     /// Returns an id in place of <see cref="Guid.NewGuid"/>. It is the same in each replay, and differs for each job
@@ -103,7 +111,7 @@ public sealed partial class WorkflowContext
             replay.Stop(WorkflowFaults.NameUsedTwice(name));
         }
 
-        byte[] bytes = Held.HashOf($"guid {name}")[..16];
+        byte[] bytes = Job.Record.HashOf(Id, $"guid {name}")[..16];
 
         // Version 8 and the variant of RFC 9562 mark an id that is made from a hash.
         bytes[6] = (byte)((bytes[6] & 0x0F) | 0x80);
@@ -113,7 +121,8 @@ public sealed partial class WorkflowContext
 
     /// <summary>
     /// Guards a change of the workflow. It returns false only for a job that an older version has already taken past
-    /// this line, so that job replays the old code. All other jobs take the new code.
+    /// its first call for this version, so that job replays the old code. All other jobs take the new code. A job gets
+    /// the same answer in each place, until it continues as new or starts again from the top.
     /// </summary>
     /// <param name="version">The <see cref="JobVersionAttribute"/> that has brought the change.</param>
     /// <exception cref="ArgumentOutOfRangeException">The workflow does not have this version yet.</exception>
@@ -135,7 +144,7 @@ public sealed partial class WorkflowContext
             );
         }
 
-        return replay.AcceptsCall() && replay.VersionHere() >= version;
+        return replay.AcceptsCall() && replay.Entries.VersionAnswers.GetOrAdd(version, replay.VersionHere() >= version);
     }
 
     /// <summary>
@@ -162,7 +171,9 @@ public sealed partial class WorkflowContext
     {
         if (replay.AcceptsCall())
         {
-            Result = JobValues.Write(result, Held.Store.JsonOptions);
+            Branch branch = replay.Branches.Current;
+            results.RemoveAll(earlier => earlier.Branch == branch);
+            results.Add((branch, JobValues.Write(result, Job.Json)));
         }
     }
 
@@ -180,12 +191,7 @@ public sealed partial class WorkflowContext
         ArgumentNullException.ThrowIfNull(build);
         if (replay.AcceptsCall())
         {
-            Func<LoomTransaction, Task>? earlier = Completion;
-            Completion = async transaction =>
-            {
-                await (earlier?.Invoke(transaction) ?? Task.CompletedTask).ConfigureAwait(false);
-                await build(transaction).ConfigureAwait(false);
-            };
+            completions.Add((replay.Branches.Current, build));
         }
     }
 
@@ -210,17 +216,18 @@ public sealed partial class WorkflowContext
     /// </returns>
     public Task ContinueAsNewAsync<TJob>(TJob payload)
     {
-        JobKindAttribute.Require<TJob>(Id, Held.Record.Kind);
-        if (replay.AcceptsCall())
+        JobKindAttribute.Require<TJob>(Id, Job.Record.Kind);
+        if (replay.Refuse<NoResult?>(nameof(ContinueAsNewAsync)) is { } refused)
         {
-            if (replay.UnseenCancel is { } cancel)
-            {
-                return Task.FromException(cancel);
-            }
-
-            Successor ??= Held.Worker.Queue.ToBytes(payload).ToArray();
+            return refused;
         }
 
+        if (replay.Branches.Current != replay.Branches.Root)
+        {
+            replay.Stop(WorkflowFaults.ContinuesInBranch());
+        }
+
+        Successor ??= StoreJson.Of<TJob>(Job.Json).Write(payload).ToArray();
         return new TaskCompletionSource().Task;
     }
 
@@ -230,7 +237,7 @@ public sealed partial class WorkflowContext
     /// <returns>The progress, or the default of the type if none was saved.</returns>
     /// <exception cref="InvalidOperationException">The caller is not inside a step.</exception>
     public T? GetProgress<T>() =>
-        JobValues.Read<T>("The progress", RequireAttempt(nameof(GetProgress)).Begun.Progress, Held.Store.JsonOptions);
+        JobValues.Read<T>("The progress", RequireAttempt(nameof(GetProgress)).Begun.Progress, Job.Json);
 
     /// <summary>
     /// Saves the progress of the current step or undo, from which its next attempt can continue. Each step has its own.
@@ -244,8 +251,7 @@ public sealed partial class WorkflowContext
     /// <exception cref="FenceLostException">This worker no longer has the job. Nothing was applied.</exception>
     [OverloadResolutionPriority(1)]
     public Task HeartbeatAsync<T>(T progress, Func<LoomTransaction, Task>? build = null) =>
-        RequireAttempt(nameof(HeartbeatAsync))
-            .SaveAsync(StoreJson.Of<T>(Held.Store.JsonOptions).Write(progress), build);
+        RequireAttempt(nameof(HeartbeatAsync)).SaveAsync(StoreJson.Of<T>(Job.Json).Write(progress), build);
 
     /// <inheritdoc cref="HeartbeatAsync{T}(T, Func{LoomTransaction, Task})"/>
     public Task HeartbeatAsync<T>(T progress, Action<LoomTransaction> build) =>
@@ -259,6 +265,14 @@ public sealed partial class WorkflowContext
             build(transaction);
             return Task.CompletedTask;
         };
+    }
+
+    private async Task BuildCompletionAsync(LoomTransaction transaction)
+    {
+        foreach ((_, Func<LoomTransaction, Task> build) in completions.Where(one => !one.Branch.IsLost))
+        {
+            await build(transaction).ConfigureAwait(false);
+        }
     }
 
     private StepAttempt RequireAttempt(string member) =>

@@ -199,7 +199,7 @@ internal static class JobWrites
     }
 
     /// <summary>
-    /// Adds the writes that follow when a job ends. A child reports to its parent, and any other job that is done drops
+    /// Adds the writes that follow when a job ends. A child reports to its parent, and a plain job that is done drops
     /// its payload and progress.
     /// </summary>
     private static void AddEnd(JobKeys keys, string id, JobRecord open, JobRecord ended, List<Operation> writes)
@@ -217,7 +217,7 @@ internal static class JobWrites
             writes.Add(new JobKeys.Family(data + "steps/").Put(StepEntries.Outcome + name, ended.ToBytes()));
             writes.Add((queue == keys.Queue ? keys : new JobKeys(queue)).Wake.Put($"{parent}\t{name}"));
         }
-        else if (ended.State == JobState.Done && (open.HasPayload || ended.HasProgress))
+        else if (ended is { State: JobState.Done, HasSteps: false } && (open.HasPayload || ended.HasProgress))
         {
             writes.AddRange(keys.DataOf(ended).Delete(Payload), keys.DataOf(ended).Delete(Progress));
         }

@@ -38,7 +38,7 @@ internal sealed class StepEntries
     /// <summary>The newest version of the workflow that has written an entry, or 0 if there is none.</summary>
     public int Version { get; private set; }
 
-    /// <summary>Whether the undo of any step or child has started.</summary>
+    /// <summary>Whether the undo of any step or child has started, other than of the loser of a race.</summary>
     public bool HasBegunUndo { get; private set; }
 
     /// <summary>
@@ -58,6 +58,8 @@ internal sealed class StepEntries
     /// was not read yet.
     /// </summary>
     public long Revision { get; private set; }
+
+    public VersionAnswers VersionAnswers { get; } = new();
 
     public List<StepRecord> All
     {
@@ -115,11 +117,12 @@ internal sealed class StepEntries
         {
             if (entry.ModRevision > (entries.GetValueOrDefault(entry.Key)?.ModRevision ?? 0))
             {
-                Bytes += entry.Result.Length - (entries.GetValueOrDefault(entry.Key)?.Result.Length ?? 0);
+                Bytes += SizeOf(entry) - SizeOf(entries.GetValueOrDefault(entry.Key));
                 entries[entry.Key] = entry;
                 changes.Add(entry.Key);
                 Version = Math.Max(Version, entry.WrittenBy);
-                HasBegunUndo |= entry.HasBegunUndo;
+                HasBegunUndo |= entry is { HasBegunUndo: true, IsLost: false };
+                VersionAnswers.Add(entry.VersionAnswers);
                 NoteCall(entry);
             }
         }
@@ -145,13 +148,15 @@ internal sealed class StepEntries
                 }
                 else
                 {
-                    Add(StepRecord.Read(key, pair));
+                    Add(StepRecord.Read(key, pair.Value, pair.ModRevision.Number));
                 }
             }
 
             Revision = revision;
         }
     }
+
+    private static int SizeOf(StepRecord? entry) => entry is null ? 0 : entry.Result.Length + entry.Input.Length;
 
     private void NoteCall(StepRecord entry)
     {

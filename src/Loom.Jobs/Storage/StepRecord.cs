@@ -25,8 +25,8 @@ internal sealed record StepRecord
     public long ModRevision { get; set; }
 
     /// <summary>
-    /// The state of the call: Waiting until it ends, and then Done or Dead. Only the entry of a cancel can be
-    /// Cancelled, which means that a retry has withdrawn it.
+    /// The state of the call: Waiting until it ends, and then Done or Dead. Cancelled means that the
+    /// workflow has given the call up, or that a retry of the job has withdrawn its end.
     /// </summary>
     public JobState State { get; set; }
 
@@ -123,7 +123,29 @@ internal sealed record StepRecord
     /// </summary>
     public bool IsCancelled { get; set; }
 
-    public string Key => KeyOf(Kind, Name);
+    /// <summary>The input that the workflow has given to the step. It is empty if that was null, or there was none.</summary>
+    public ReadOnlyMemory<byte> Input { get; set; }
+
+    /// <summary>Whether the workflow has given the step an input.</summary>
+    public bool HasInput { get; set; }
+
+    /// <summary>Whether the undo of this call was started because its branch has lost a race.</summary>
+    public bool IsLost { get; set; }
+
+    /// <summary>
+    /// The answers that <c>IsVersionAtLeast</c> had given when this entry was written, separated by spaces. For
+    /// example, "-2 3" means false for version 2 and true for version 3.
+    /// </summary>
+    public string? VersionAnswers { get; set; }
+
+    /// <summary>Whether Loom has made this call for a race, a fan-out or a clean-up, and not the workflow itself.</summary>
+    public bool IsBookkeeping => IsBookkeepingKind(Kind);
+
+    public string Key
+    {
+        get => field ??= KeyOf(Kind, Name);
+        set;
+    }
 
     /// <summary>Whether this step, wait or child has a result or a failure to deliver to the workflow.</summary>
     public bool HasEnded => State == JobState.Done || (State == JobState.Dead && !IsCancelled);
@@ -146,26 +168,30 @@ internal sealed record StepRecord
 
     public static string SubjectOf(JobStepKind kind, string name) => $"{kind.ToString().ToLowerInvariant()} '{name}'";
 
+    public static bool IsBookkeepingKind(JobStepKind kind) =>
+        kind is JobStepKind.Stop or JobStepKind.Undo or JobStepKind.CleanUp;
+
     public static string KeyOf(JobStepKind kind, string name) => $"{kind}/{name}";
 
     /// <summary>Deserializes the entry that is stored under a key of the journal.</summary>
     /// <exception cref="LoomException">
     /// Corruption: the entry cannot be read. It must not count as missing, because its step would then run twice.
     /// </exception>
-    public static StepRecord Read(string key, KeyValue pair)
+    public static StepRecord Read(string key, ReadOnlyMemory<byte> value, long revision)
     {
         if (
             key.Split('/', 2) is not [var text, var name]
             || !Enum.TryParse(text, out JobStepKind kind)
-            || Fields.Read<StepRecord>(pair.Value, Layout) is not { } step
+            || Fields.Read<StepRecord>(value, Layout) is not { } step
         )
         {
             throw Lost(key);
         }
 
+        step.Key = key;
         step.Kind = kind;
         step.Name = name;
-        step.ModRevision = pair.ModRevision.Number;
+        step.ModRevision = revision;
         if (step.Order == default)
         {
             step.Order = new(step.ModRevision, 0);
@@ -276,6 +302,8 @@ internal sealed record StepRecord
         State switch
         {
             JobState.Dead when IsCancelled => JobState.Cancelled,
+            JobState.Cancelled when Kind == JobStepKind.Condition => JobState.Done,
+            JobState.Waiting when IsBookkeeping => JobState.Dead,
             not JobState.Waiting => State,
             _ when job.State is JobState.Done or JobState.Cancelled => JobState.Cancelled,
             _ when job is { State: JobState.Running, EndsAs: null }
@@ -312,6 +340,10 @@ internal sealed record StepRecord
         step.CalledAt = fields.Of(step.CalledAt);
         step.IsCancelled = fields.Of(step.IsCancelled);
         step.After = new(fields.Of(step.After.Revision), fields.Of(step.After.Sequence));
+        step.Input = fields.Of(step.Input);
+        step.HasInput = fields.Of(step.HasInput);
+        step.IsLost = fields.Of(step.IsLost);
+        step.VersionAnswers = fields.Of(step.VersionAnswers);
     }
 }
 

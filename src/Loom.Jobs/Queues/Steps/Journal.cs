@@ -121,13 +121,27 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         );
     }
 
+    /// <summary>Marks an entry as withdrawn, so that no replay receives its result, its failure or its cancel.</summary>
+    public Task WithdrawAsync(StepRecord entry) =>
+        WriteStepAsync(entry with { State = JobState.Cancelled, DueAt = null }, null);
+
     /// <summary>
-    /// Marks a recorded cancel as withdrawn, so that the workflow does not receive it again after a retry of the job.
+    /// Records that the job dies because of this call's <see cref="StepCall.Problem"/>, so that a skip applies to this
+    /// call and to no other. Returns the outcome for the job.
     /// </summary>
-    public Task WithdrawCancelAsync() =>
-        entries.Find(StepRecord.CancelKey) is { HasEnded: true } cancel
-            ? WriteStepAsync(cancel with { State = JobState.Cancelled }, null)
-            : Task.CompletedTask;
+    public async Task<RunEnd> ReportAsync(StepCall call)
+    {
+        StepRecord entry = call.NewEntry(version, held.Store.Time.GetUtcNow()) with
+        {
+            Error = JobRecord.Cut(call.Problem!),
+        };
+        await WriteStepAsync(entry, null).ConfigureAwait(false);
+        return RunEnd.UndoFailed(call.Problem!);
+    }
+
+    /// <summary>Returns whether the job has died because of this entry, and a caller has then asked to skip it.</summary>
+    public bool IsSkipped(StepRecord? entry) =>
+        entry is { IsBookkeeping: true, State: JobState.Waiting } && entry.Round + 1 == held.Record.SkipsUndoBefore;
 
     /// <summary>
     /// Writes the journal entry of a step, which only this worker changes, together with the application's own writes
@@ -195,7 +209,13 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         Func<LoomTransaction, Task>? commit = null
     )
     {
-        entry = entry with { Round = held.Record.Round, Worker = held.Record.Worker, WrittenBy = version };
+        entry = entry with
+        {
+            Round = held.Record.Round,
+            Worker = held.Record.Worker,
+            WrittenBy = version,
+            VersionAnswers = entries.VersionAnswers.Text,
+        };
         PutOperation put = steps.Put(entry.Key, entry.ToBytes());
         Compare[] guards = [held.Stands, ModRevision(put.Key) == entry.ModRevision, .. conditions ?? []];
         TransactionResult? last = null;
@@ -262,7 +282,14 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.BacklogFull)
             {
                 held.Worker.IsShortOfSpace = true;
-                if (entry is not ({ Attempts: > 0 } or { Progress.IsEmpty: false }))
+                if (
+                    entry
+                    is not (
+                        { Attempts: > 0, HasEnded: true }
+                        or { Attempts: > 0, DueAt: not null }
+                        or { Progress.IsEmpty: false }
+                    )
+                )
                 {
                     throw new JournalFullException(refusal);
                 }

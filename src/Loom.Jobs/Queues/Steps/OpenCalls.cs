@@ -12,7 +12,8 @@ internal sealed class OpenCalls
 
     private readonly PriorityQueue<StepCall, DateTimeOffset> timers = new();
 
-    public int Count => all.Count;
+    /// <summary>How many calls are open, without the waits that are made for handlers of signals.</summary>
+    public int Count { get; private set; }
 
     /// <summary>
     /// All unfinished steps, waits and children of the workflow, in the order in which it has called them.
@@ -20,13 +21,22 @@ internal sealed class OpenCalls
     public IEnumerable<StepCall> All => all;
 
     /// <summary>
-    /// How many steps and children of the workflow have not ended. A job ends only after those have, even if its
+    /// How many steps, children and calls of clean-ups have not ended. A job ends only after those have, even if its
     /// workflow does not await them.
     /// </summary>
     public int Unfinished { get; private set; }
 
     /// <summary>How many steps of the workflow have not ended.</summary>
     public int Steps { get; private set; }
+
+    /// <summary>How many children of the workflow have not ended.</summary>
+    public int Children { get; private set; }
+
+    /// <summary>The waits for conditions, in the order in which they were made.</summary>
+    public List<StepCall> Conditions { get; } = [];
+
+    /// <summary>The calls that stop or undo branches, and the clean-ups that have failed.</summary>
+    public List<StepCall> Bookkeeping { get; } = [];
 
     /// <summary>The waits for signals, in the order in which they were made.</summary>
     public List<StepCall> SignalWaits { get; } = [];
@@ -60,46 +70,28 @@ internal sealed class OpenCalls
 
     public void Add(StepCall call)
     {
+        call.IsOpen = true;
         all.Add(call);
-        if (call.Kind == JobStepKind.Step)
-        {
-            Steps++;
-        }
-
-        if (call.Kind is JobStepKind.Step or JobStepKind.Child)
-        {
-            Unfinished++;
-        }
-
-        if (call.Kind == JobStepKind.Signal)
-        {
-            SignalWaits.Add(call);
-        }
+        ListOf(call)?.Add(call);
+        AddToCounts(call, 1);
     }
 
-    /// <summary>
-    /// Removes a step, a wait or a child from the workflow's unfinished ones, and returns false if it was not among
-    /// them.
-    /// </summary>
-    public bool Remove(StepCall call)
+    /// <summary>Removes an open call, because the workflow now receives its result, its failure or the cancel.</summary>
+    public void Remove(StepCall call)
     {
-        if (!all.Remove(call))
-        {
-            return false;
-        }
+        call.IsOpen = false;
+        call.HasEnded = true;
+        all.Remove(call);
+        ListOf(call)?.Remove(call);
+        AddToCounts(call, -1);
+    }
 
-        if (call.Kind == JobStepKind.Step)
-        {
-            Steps--;
-        }
-
-        if (call.Kind is JobStepKind.Step or JobStepKind.Child)
-        {
-            Unfinished--;
-        }
-
-        SignalWaits.Remove(call);
-        return true;
+    /// <summary>Removes an open call that the workflow no longer wants, and has <see cref="StepWork"/> end its work.</summary>
+    public void Withdraw(StepCall call)
+    {
+        Remove(call);
+        call.IsWithdrawn = true;
+        ToExamine.Enqueue(call);
     }
 
     public void SetTimer(StepCall call, DateTimeOffset due)
@@ -129,15 +121,32 @@ internal sealed class OpenCalls
     public string Describe()
     {
         const int Named = 3;
-        string first = string.Join(
-            ", ",
-            all.Where(call => call.Receiver != Receiver.None).Take(Named).Select(call => call.Subject)
-        );
+        string first = string.Join(", ", all.Take(Named).Select(call => call.Subject));
         if (all.Count > Named)
         {
             return $"{first} and {all.Count - Named} more";
         }
 
         return first is "" ? "its children" : first;
+    }
+
+    private List<StepCall>? ListOf(StepCall call) =>
+        call switch
+        {
+            { Kind: JobStepKind.Signal } => SignalWaits,
+            { Kind: JobStepKind.Condition } => Conditions,
+            { IsBookkeeping: true } => Bookkeeping,
+            _ => null,
+        };
+
+    private void AddToCounts(StepCall call, int change)
+    {
+        if (!call.IsHandler)
+        {
+            Count += change;
+            Steps += call.Kind == JobStepKind.Step ? change : 0;
+            Children += call.Kind == JobStepKind.Child ? change : 0;
+            Unfinished += call.HasEffects || call.OutlastsCancel ? change : 0;
+        }
     }
 }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Loom.Jobs;
 
 /// <summary>
@@ -8,7 +6,7 @@ namespace Loom.Jobs;
 /// <remarks>
 /// <para>.NET cannot save a running method. To continue a job after a wait or a crash, we run its method again, and
 /// must bring it to exactly the point at which the earlier run was. That includes the winner of each
-/// <c>Task.WhenAny</c>.</para>
+/// race.</para>
 /// <para>The method's only inputs are the tasks that its calls on <c>job</c> return. So each call becomes a
 /// <see cref="StepCall"/> whose task stays incomplete, and this class completes those tasks from the journal. We say
 /// that it <i>delivers</i> a result, a failure or the cancel. The first run works in the same way: a result is written
@@ -23,32 +21,13 @@ namespace Loom.Jobs;
 /// job is then parked, and nothing is undone.</item>
 /// </list>
 /// <para>This class reads and writes nothing. <see cref="WorkflowRun"/> does the work for the calls that have no result
-/// yet. Only that run's loop uses this object, and the workflow's code does while the loop waits in
-/// <see cref="AdvanceAsync"/>.</para>
+/// yet. Only that run's loop uses this object, and it runs the workflow's code in <see cref="Advance"/>.</para>
 /// </remarks>
-internal sealed class Replay
+internal sealed partial class Replay
 {
-    /// <summary>
-    /// The maximum number of calls of one job. It is limited because each worker that has not run the job yet must read
-    /// its whole journal.
-    /// </summary>
-    public const int MaxCalls = 50_000;
-
-    /// <summary>
-    /// The maximum size of the results in one journal. They are all in the worker's memory, and one job must not fill
-    /// the store.
-    /// </summary>
-    public const int MaxMebibytes = 256;
-
-    /// <summary>
-    /// How often we check whether the workflow blocks its thread. It does if one delivery has taken more than half of
-    /// this time. The code between two calls takes microseconds, so this leaves room for an overloaded machine.
-    /// </summary>
-    private static readonly TimeSpan BlockedAfter = TimeSpan.FromSeconds(10);
-
     private readonly Func<WorkflowContext, Task> workflow;
     private readonly WorkflowScheduler scheduler;
-    private readonly Dictionary<string, StepCall> byName = [];
+    private readonly Dictionary<string, StepCall> byKey = [];
     private readonly HashSet<string> dropped = [];
 
     // The keys of the recorded calls that this replay has not made yet.
@@ -66,24 +45,22 @@ internal sealed class Replay
     );
 
     private int changesSeen;
-    private int callsPastCancel;
-    private string cancelReason = "";
-
-    // The Stopwatch timestamp at which the workflow was started or got its last result. It is 0 until the thread pool
-    // has started that work, so that a busy pool does not look like a blocked workflow.
-    private long turnBegan;
+    private int turns;
+    private volatile int runningTurn;
+    private StepRecord? lastReceived;
     private Task? running;
     private volatile StepCall? lastCall;
     private volatile Exception? fault;
 
-    public Replay(Func<WorkflowContext, Task> workflow, int version, JobContext job, StepEntries entries)
+    public Replay(Func<WorkflowContext, Task> workflow, int version, ReplayedJob job, StepEntries entries)
     {
         this.workflow = workflow;
         Version = version;
         Job = job;
         Entries = entries;
         Context = new WorkflowContext(this);
-        scheduler = new WorkflowScheduler(Failures, Stop);
+        scheduler = new WorkflowScheduler(Stop);
+        Branches = new Branching(this, scheduler);
     }
 
     public int Version { get; }
@@ -92,7 +69,7 @@ internal sealed class Replay
     /// The job under its current claim. A replay from <see cref="ReplayCache"/> continues under a later claim, so this
     /// can change.
     /// </summary>
-    public JobContext Job { get; set; }
+    public ReplayedJob Job { get; set; }
 
     public StepEntries Entries { get; }
 
@@ -100,7 +77,7 @@ internal sealed class Replay
 
     public OpenCalls Open { get; } = new();
 
-    public StepFailures Failures { get; } = new();
+    public Branching Branches { get; }
 
     /// <summary>
     /// The journal keys of the recorded failures, and of the cancel, that a retry of the job has withdrawn. The
@@ -146,12 +123,10 @@ internal sealed class Replay
         unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
 
     /// <summary>
-    /// The exception that a new step, wait or child must throw in place of running, or null if it may run. It is set if
-    /// the job is cancelled and the calling branch of the workflow has not received the cancel, for example because it
-    /// was waiting for a semaphore.
+    /// A number that is not 0 while the workflow's code runs, and differs for each result that it receives. Another
+    /// thread may read it to notice that the workflow blocks.
     /// </summary>
-    public JobCanceledException? UnseenCancel =>
-        CancelledAt is not null && !scheduler.HasCallerSeenCancel ? new JobCanceledException(cancelReason) : null;
+    public int RunningTurn => runningTurn;
 
     /// <summary>
     /// Whether the workflow's code is running a second time, because the journal has a step, a wait or a child that it
@@ -159,109 +134,95 @@ internal sealed class Replay
     /// </summary>
     public bool IsReplaying => Entries.LastAfter?.CompareTo(Delivered) >= 0;
 
+    /// <summary>Returns the error for a job that a newer version of the workflow has run, and otherwise null.</summary>
+    public WorkflowFaultException? Outdated()
+    {
+        int newest = Math.Max(Entries.Version, Job.Record.MinVersion);
+        return newest > Version ? WorkflowFaults.NewerVersion(newest, Version) : null;
+    }
+
     /// <summary>
     /// Starts the workflow if it has not started, and delivers all results that are ready. Returns when the workflow
-    /// can do nothing more, or blocks its thread.
+    /// can do nothing more.
     /// </summary>
     /// <param name="limit">
     /// The position of the first result that is still being written, or null if there is none. Only results before it
     /// are delivered.
     /// </param>
-    public async ValueTask AdvanceAsync(StepOrder? limit)
+    public void Advance(StepOrder? limit)
     {
-        if (fault is not null)
+        try
         {
-            return;
-        }
-
-        Entries.ChangesSince(ref changesSeen).ForEach(NoteChange);
-        if (running is not null && !CanDeliver(limit))
-        {
-            return;
-        }
-
-        // The workflow runs on another thread, so that we notice if it blocks.
-        turnBegan = 0;
-        Task advancing = Task.Run(() => Advance(limit));
-        while (!advancing.IsCompleted)
-        {
-            await advancing.WaitAsync(BlockedAfter).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            long began = Volatile.Read(ref turnBegan);
-            if (!advancing.IsCompleted && began != 0 && Stopwatch.GetElapsedTime(began) > BlockedAfter / 2)
+            Entries.ChangesSince(ref changesSeen).ForEach(NoteChange);
+            if (running is null)
             {
-                Unblock();
-                return;
+                Now = Entries.StartedAt ?? Job.Now;
+                RunTurn(() => running = RunAsync());
             }
+
+            while (CanDeliver(limit))
+            {
+                Deliver(ended.Dequeue());
+            }
+
+            if (!IsFinished && Open.Count == 0)
+            {
+                NoteForeignAwait();
+            }
+        }
+        // A result cannot be read, or a condition or an async void method of the workflow has thrown.
+        catch (Exception exception)
+        {
+            Stop(WorkflowFaults.Of(exception));
+        }
+        finally
+        {
+            runningTurn = 0;
         }
     }
 
     /// <summary>
-    /// Returns the first step, wait or child in the job's journal that the replayed workflow has neither called nor
-    /// dropped, or null if the workflow follows its journal.
+    /// Returns why the workflow does not follow its journal, or null if it does. It must have made or dropped each
+    /// recorded call, and each call that a race has undone must have lost again.
     /// </summary>
-    public StepRecord? FirstMissed() =>
-        unasked
+    public WorkflowFaultException? Departure()
+    {
+        IEnumerable<StepRecord> missed = unasked
             .Select(key => Entries.Find(key)!)
-            .Where(entry => !dropped.Contains(entry.Name))
-            .MinBy(entry => (entry.After, entry.Key));
+            .Where(entry => !entry.IsBookkeeping && !dropped.Contains(entry.Name));
+        if (missed.MinBy(entry => (entry.After, entry.Key)) is { } first)
+        {
+            return WorkflowFaults.Departs(first, Open.All.FirstOrDefault(call => Entries.Find(call.Key) is null));
+        }
 
-    public StepCall? Find(StepRecord entry) =>
-        byName.GetValueOrDefault(entry.Name) is { } call && call.Kind == entry.Kind ? call : null;
+        return undoneByRace.Find(call => !call.Branch.IsLost) is { } undone ? WorkflowFaults.OtherWinner(undone) : null;
+    }
+
+    /// <summary>
+    /// Returns the journal entry of the call whose failure has caused an exception of the workflow, or null if there
+    /// is none. An exception of the workflow's own counts as its reaction to a failure that it has just received.
+    /// </summary>
+    public StepRecord? EntryOf(Exception thrown)
+    {
+        for (Exception? one = thrown; one is not null; one = one.InnerException)
+        {
+            if (one is StepFailedException { Key: { } key })
+            {
+                return Entries.Find(key);
+            }
+        }
+
+        return lastReceived?.State == JobState.Dead ? lastReceived : null;
+    }
+
+    public StepCall? Find(StepRecord entry) => byKey.GetValueOrDefault(entry.Key);
 
     /// <summary>
     /// Returns whether a journal entry has a result or a failure to deliver to the workflow. A failure that a retry of
     /// the job has withdrawn does not count.
     /// </summary>
     public bool IsEnd(StepRecord entry) =>
-        entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Held.Record.Revival);
-
-    /// <summary>
-    /// Returns whether the workflow may make a call now. If the caller is not the workflow's code on its scheduler, it
-    /// stops the replay. If the caller is inside a step, it throws.
-    /// </summary>
-    public bool AcceptsCall()
-    {
-        StepAttempt.RequireOutside(Job);
-        if (!scheduler.IsCurrent)
-        {
-            Stop(WorkflowFaults.ForeignAwait());
-        }
-
-        return fault is null;
-    }
-
-    /// <summary>
-    /// Registers a call that the workflow has made. If the replay has stopped or refuses the call, the call's task
-    /// never completes.
-    /// </summary>
-    public void Add(StepCall call)
-    {
-        if (!AcceptsCall())
-        {
-            return;
-        }
-
-        if (UnseenCancel is { } cancel)
-        {
-            EndPastCancel(call, cancel);
-            return;
-        }
-
-        if (WhyRefused(call) is { } mistake)
-        {
-            Stop(mistake);
-            return;
-        }
-
-        byName.Add(call.Name, call);
-        call.Number = byName.Count;
-        call.After = Delivered;
-        call.WorkflowTime = Now;
-        lastCall = call;
-        Open.Add(call);
-        unasked.Remove(call.Key);
-        Examine(call);
-    }
+        entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Record.Revival);
 
     /// <summary>
     /// Notes that this version no longer makes the call with this name, so that its entry in the journal is not an
@@ -281,6 +242,11 @@ internal sealed class Replay
     /// </summary>
     public void Examine(StepCall call)
     {
+        if (call.IsWithdrawn)
+        {
+            Open.ToExamine.Enqueue(call);
+        }
+
         if (call.HasEnded)
         {
             return;
@@ -303,41 +269,37 @@ internal sealed class Replay
     public void Stop(Exception reason)
     {
         Interlocked.CompareExchange(ref fault, reason, null);
-        Job.Held.Changed?.Invoke();
-    }
-
-    private bool IsDroppedHere(StepRecord entry) => dropped.Contains(entry.Name) && entry.After == Delivered;
-
-    private WorkflowFaultException? WhyRefused(StepCall call)
-    {
-        if (byName.ContainsKey(call.Name))
-        {
-            return WorkflowFaults.NameUsedTwice(call.Name);
-        }
-
-        // A job that is cancelled may exceed the size limit, so that it can still clean up.
-        bool isTooLarge =
-            Entries.Bytes > (long)MaxMebibytes << 20 && CancelledAt is null && Entries.Find(call.Key) is null;
-        return byName.Count == MaxCalls || isTooLarge ? WorkflowFaults.TooManyCalls(MaxCalls, MaxMebibytes) : null;
+        Job.Held?.Changed?.Invoke();
     }
 
     /// <summary>
-    /// Fails a step, a wait or a child that the workflow calls after its job was cancelled, without running or
-    /// recording it.
+    /// Stops the replay if a branch has ended with an exception that says nothing about the job, as only a failure and
+    /// the cancel do.
     /// </summary>
-    private void EndPastCancel(StepCall call, JobCanceledException cancel)
+    public void StopIfBug(Exception thrown, Branch branch)
     {
-        // A loop that awaits none of its calls directly never receives the cancel. So we end the workflow after too
-        // many such calls.
-        if (++callsPastCancel <= MaxCalls)
+        bool isExpected =
+            WorkflowFaults.Has<JobFailedException>(thrown)
+            || WorkflowFaults.Has<JobCanceledException>(thrown)
+            || (branch.StopReason is not null && thrown is OperationCanceledException);
+        if (!isExpected)
         {
-            call.End(null, cancel);
-        }
-        else
-        {
-            Thrown = cancel;
+            Stop(WorkflowFaults.Of(thrown));
         }
     }
+
+    /// <summary>
+    /// Stops a replay whose workflow blocks its thread, and fails the task of the last call that it has made. A
+    /// workflow that blocks on that task would otherwise hold a thread of the pool for ever.
+    /// </summary>
+    public void Unblock(WorkflowFaultException blocked)
+    {
+        StepCall? last = lastCall;
+        Stop(blocked);
+        _ = Task.Run(() => last?.End(null, blocked));
+    }
+
+    private bool IsDroppedHere(StepRecord entry) => dropped.Contains(entry.Name) && entry.After == Delivered;
 
     private bool CanDeliver(StepOrder? limit) =>
         fault is null
@@ -356,6 +318,8 @@ internal sealed class Replay
         }
         else if (Find(entry) is { } call)
         {
+            // While this replay was cached, another worker may have recorded the call.
+            CheckAgainst(call, entry);
             Examine(call);
         }
         else
@@ -364,40 +328,9 @@ internal sealed class Replay
         }
     }
 
-    private void Advance(StepOrder? limit)
-    {
-        try
-        {
-            if (running is null)
-            {
-                Volatile.Write(ref turnBegan, Stopwatch.GetTimestamp());
-                Now = Entries.StartedAt ?? Job.Held.Store.Time.GetUtcNow();
-                scheduler.Start(() => running = RunAsync());
-                NoteAwaitedSignals();
-            }
-
-            while (CanDeliver(limit))
-            {
-                Volatile.Write(ref turnBegan, Stopwatch.GetTimestamp());
-                Deliver(ended.Dequeue());
-                NoteAwaitedSignals();
-            }
-
-            // If the workflow has not ended and awaits none of its open calls, it must be awaiting something else.
-            if (!IsFinished && !Open.All.Any(static call => TaskWaiters.IsAwaited(call.Task)))
-            {
-                Stop(WorkflowFaults.ForeignAwait());
-            }
-        }
-        // A result cannot be read, or an async void method of the workflow has thrown.
-        catch (Exception exception)
-        {
-            Stop(JobValues.IsForOtherVersion(exception) ? exception : WorkflowFaults.Threw(exception));
-        }
-    }
-
     private async Task RunAsync()
     {
+        scheduler.EnterContext();
         try
         {
             // This method must continue in the workflow's scheduler, and not on the thread pool.
@@ -407,39 +340,38 @@ internal sealed class Replay
         catch (Exception exception)
         {
             Thrown = exception;
+            StopIfBug(exception, Branches.Root);
         }
     }
 
-    /// <summary>
-    /// Stops a replay whose workflow blocks its thread, and fails the task of the last step, wait or child that it has
-    /// called. A workflow that blocks on that task would otherwise hold a thread of the pool for ever.
-    /// </summary>
-    private void Unblock()
+    /// <summary>Reacts to a workflow that has not ended and has no open call, and so awaits something else.</summary>
+    private void NoteForeignAwait()
     {
-        WorkflowFaultException blocked = WorkflowFaults.Blocked(BlockedAfter / 2);
-        StepCall? last = lastCall;
-        Stop(blocked);
-        _ = Task.Run(() => last?.End(null, blocked));
-    }
-
-    /// <summary>
-    /// Notes for each of the workflow's waits for a signal whether any code still awaits it. A wait that has lost a
-    /// <c>Task.WhenAny</c> must not take a signal (rule J11).
-    /// </summary>
-    private void NoteAwaitedSignals()
-    {
-        foreach (StepCall call in Open.SignalWaits)
+        if (Branches.Root is { StopReason: { } reason, Nested: 0 })
         {
-            call.Receiver = IsFinished ? Receiver.None : TaskWaiters.ReceiverOf(call.Task, running!);
+            // The job's steps can still be undone.
+            Refusal ??= WorkflowFaults.CancelNotReceived;
+            Thrown = new JobCanceledException(reason);
+        }
+        else
+        {
+            Stop(WorkflowFaults.ForeignAwait());
         }
     }
 
     /// <summary>
-    /// Completes the task of a step, a wait or a child with the result in its journal entry, and runs the workflow
-    /// until it can do nothing more.
+    /// Completes the task of a call with the result in its journal entry, and runs the workflow until it can do nothing
+    /// more.
     /// </summary>
     private void Deliver(StepRecord entry)
     {
+        // A step may finish just after its branch was stopped. Only its undo gets that result.
+        StepCall? call = Find(entry);
+        if (call is null ? CancelledAt is not null : !call.IsOpen)
+        {
+            return;
+        }
+
         if (Delivered.CompareTo(entry.Order) < 0)
         {
             Delivered = entry.Order;
@@ -450,77 +382,43 @@ internal sealed class Replay
             Now = endedAt;
         }
 
-        if (entry.Kind == JobStepKind.Cancel)
+        if (!entry.IsBookkeeping)
         {
-            DeliverCancel(entry);
+            lastReceived = entry;
+        }
+
+        if (call is null)
+        {
+            CancelledAt = entry.Order;
+            RunTurn(() => Branches.CancelJob(entry.Error ?? "The job was cancelled."));
             return;
         }
 
-        StepCall call = Find(entry)!;
         object? value = entry.State == JobState.Done ? call.Read(entry.Result) : null;
-        if (!Open.Remove(call))
-        {
-            // The cancel has already ended this call's task. The step has run again since, only to get a result for its
-            // undo.
-            return;
-        }
-
-        StepFailedException? failure = entry.State == JobState.Dead ? Failures.Add(call, entry) : null;
-        call.WasAwaited = TaskWaiters.WasEverAwaited(call.Task);
-        (int, bool) before = (byName.Count, IsFinished);
-        Failures.BeginTurn(call);
-        scheduler.Resume(() => call.End(value, failure));
-
-        // A failed task also wins Task.WhenAny, which does not throw. The workflow must not continue as after a
-        // success.
-        bool hasGoneOn = before != (byName.Count, IsFinished) && Thrown is null;
-        if (hasGoneOn && Failures.FailedWinner is { Exception.InnerException: { } unseen })
-        {
-            Stop(WorkflowFaults.PassedOver(unseen));
-        }
+        StepFailedException? failure =
+            entry.State == JobState.Dead
+                ? new(call.Name, $"The {entry.Subject} has failed: {entry.Error}")
+                {
+                    Causes = entry.Causes,
+                    Key = entry.Key,
+                }
+                : null;
+        Open.Remove(call);
+        RunTurn(() => call.End(value, failure));
     }
 
     /// <summary>
-    /// Fails all open calls with <see cref="JobCanceledException"/>, so that the workflow's <c>catch</c> and
-    /// <c>finally</c> blocks run.
+    /// Runs the workflow after one event, and then ends its waits for conditions that have become true. They end one at
+    /// a time, because the code after one of them may make the next one false again.
     /// </summary>
-    private void DeliverCancel(StepRecord cancel)
+    private void RunTurn(Action end)
     {
-        if (CancelledAt is not null)
+        runningTurn = ++turns;
+        scheduler.Resume(end);
+        while (fault is null && Open.Conditions.Find(static call => call.Condition!()) is { } met)
         {
-            return;
-        }
-
-        CancelledAt = cancel.Order;
-        cancelReason = cancel.Error ?? "The job was cancelled.";
-        List<StepCall> open = [.. Open.All];
-        bool reachesWorkflow = open.Exists(call => TaskWaiters.ReceiverOf(call.Task, running!) == Receiver.Workflow);
-        HashSet<Task> seen = [];
-        List<Task> races = [];
-        foreach (StepCall call in open)
-        {
-            call.HasEnded = true;
-            Open.Remove(call);
-            TaskWaiters.AddRaces(call.Task, seen, races);
-        }
-
-        // Fail each Task.WhenAny first. Otherwise a cancelled call would win it, and the workflow would continue as
-        // after a success.
-        foreach (Task race in races)
-        {
-            scheduler.Resume(() => TaskWaiters.TryFail(race, new JobCanceledException(cancelReason)));
-        }
-
-        foreach (StepCall call in open)
-        {
-            scheduler.Resume(() => call.End(null, new JobCanceledException(cancelReason)));
-        }
-
-        // The workflow may wait for a helper method in a way that passes no exception on. It then counts as if it had
-        // thrown the cancel.
-        if (!reachesWorkflow && !IsFinished)
-        {
-            Thrown = new JobCanceledException(cancelReason);
+            Open.Withdraw(met);
+            scheduler.Resume(() => met.End(null, null));
         }
     }
 }

@@ -10,14 +10,13 @@ internal sealed class ReplayLogger(Replay replay, ILogger inner) : ILogger
 {
     /// <summary>Whether the workflow has already run to its end, and is replayed only for its undos.</summary>
     private bool HasEndedBefore =>
-        replay.Entries.HasBegunUndo || (replay.Job.Held.Record.EndsAs == JobState.Dead && replay.CancelledAt is null);
+        replay.Entries.HasBegunUndo || (replay.Job.Record.EndsAs == JobState.Dead && replay.CancelledAt is null);
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => inner.BeginScope(state);
 
     public bool IsEnabled(LogLevel logLevel) =>
-        (StepAttempt.Of(replay.Job) is not null || !(replay.IsReplaying || HasEndedBefore))
-        && inner.IsEnabled(logLevel);
+        (replay.Job.Attempt is not null || !(replay.IsReplaying || HasEndedBefore)) && inner.IsEnabled(logLevel);
 
     public void Log<TState>(
         LogLevel logLevel,

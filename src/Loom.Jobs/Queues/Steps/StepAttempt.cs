@@ -82,9 +82,6 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
     /// <summary>
     /// Returns the attempt inside which the calling code runs, or null if it runs in no step of this job.
     /// </summary>
-    public static StepAttempt? Of(JobContext job) => Of(job.Held.Keys.Queue, job.Id);
-
-    /// <inheritdoc cref="Of(JobContext)"/>
     public static StepAttempt? Of(string queue, string id) =>
         Current.Value is { } attempt && attempt.Held.Id == id && attempt.Held.Keys.Queue == queue ? attempt : null;
 
@@ -93,16 +90,6 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
     /// itself may have been started inside a step.
     /// </summary>
     public static void Leave() => Current.Value = null;
-
-    public static void RequireOutside(JobContext job)
-    {
-        if (Of(job) is { } attempt)
-        {
-            throw new WorkflowFaultException(
-                $"The step '{attempt.Name}' cannot take a step, wait or end its job. Nothing was written. Move the call into the workflow, or call a child."
-            );
-        }
-    }
 
     /// <summary>Adds writes to the transaction that will record the end of this attempt.</summary>
     public void Add(Func<LoomTransaction, Task> build)
@@ -136,9 +123,14 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
                 );
             }
 
-            StepRecord next = begun with { Progress = progress };
+            bool isNew = !progress.Span.SequenceEqual(begun.Progress.Span);
+            StepRecord next = begun with
+            {
+                Progress = progress,
+                Attempts = isNew && !isUndo ? Math.Min(begun.Attempts, 1) : begun.Attempts,
+            };
             await journal.WriteStepAsync(next, build).ConfigureAwait(false);
-            HasProgressed |= !progress.Span.SequenceEqual(begun.Progress.Span);
+            HasProgressed |= isNew;
             begun = next;
         }
         finally
@@ -159,19 +151,28 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         CancellationToken stop
     )
     {
-        using CancellationTokenSource over = new(Timeout ?? System.Threading.Timeout.InfiniteTimeSpan, Held.Store.Time);
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop, over.Token);
-        CancellationToken token = ending.Token;
+        using CancellationTokenSource? over = Timeout is { } limit ? new(limit, Held.Store.Time) : null;
+        using CancellationTokenSource? ending = over is null
+            ? null
+            : CancellationTokenSource.CreateLinkedTokenSource(stop, over.Token);
+        CancellationToken token = ending?.Token ?? stop;
 
         // The function runs on another thread, because it may block.
         Task<T> running = Task.Run(() => CallAsync(function, context, token), CancellationToken.None);
         try
         {
-            await ShowIfSlowAsync(running, token).ConfigureAwait(false);
-            await AwaitOrAbandonAsync(running, token).ConfigureAwait(false);
+            await ((Task)running)
+                .WaitAsync(ShownAfter, Held.Store.Time, token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!running.IsCompleted)
+            {
+                await ShowAsync().ConfigureAwait(false);
+                await AwaitOrAbandonAsync(running, token).ConfigureAwait(false);
+            }
+
             return await running.ConfigureAwait(false);
         }
-        catch (Exception exception) when (over.IsCancellationRequested)
+        catch (Exception exception) when (over?.IsCancellationRequested == true)
         {
             throw new TimeoutException($"The attempt took longer than its time limit of {Timeout}.", exception);
         }
@@ -212,15 +213,11 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         return await function(token).ConfigureAwait(false);
     }
 
-    private async Task ShowIfSlowAsync(Task running, CancellationToken token)
+    private async Task ShowAsync()
     {
-        await running
-            .WaitAsync(ShownAfter, Held.Store.Time, token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
         // Write this entry only once, and not in each attempt. A write counts as progress, and would hide that this
         // step kills its workers (rule J4).
-        if (!running.IsCompleted && !journal.Shows(begun))
+        if (!journal.Shows(begun))
         {
             await writing.WaitAsync(CancellationToken.None).ConfigureAwait(false);
 

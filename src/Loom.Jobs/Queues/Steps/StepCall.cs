@@ -23,7 +23,7 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// </summary>
     public ExecutionContext? Context { get; } = ExecutionContext.Capture();
 
-    public StepOptions Options { get; init; } = new();
+    public StepOptions Options { get; init; } = StepOptions.Default;
 
     /// <summary>The length of a delay, or the timeout of a wait for a signal.</summary>
     public TimeSpan Delay { get; init; }
@@ -33,6 +33,9 @@ internal sealed class StepCall(JobStepKind kind, string name)
 
     /// <summary>Runs the step's function, and returns a function that serializes its result.</summary>
     public Func<CancellationToken, Task<Func<byte[]>>>? Run { get; init; }
+
+    /// <summary>The input that the workflow has given to the step, or null if it has given none.</summary>
+    public StepInput? Input { get; init; }
 
     public Func<object?, CancellationToken, Task>? Undo { get; init; }
 
@@ -44,11 +47,8 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>Deserializes a stored result to the type that the workflow expects.</summary>
     public Func<ReadOnlyMemory<byte>, object?> Read { get; set; } = null!;
 
-    /// <summary>The task that the workflow awaits for this step, wait or child.</summary>
-    public Task Task { get; set; } = null!;
-
     /// <summary>
-    /// Completes <see cref="Task"/> with a value, or with an exception if that is not null. A null value stands for the
+    /// Completes the call's task with a value, or with an exception if that is not null. A null value stands for the
     /// default of the result's type.
     /// </summary>
     public Action<object?, Exception?> End { get; set; } = null!;
@@ -69,7 +69,7 @@ internal sealed class StepCall(JobStepKind kind, string name)
     public bool HasEnded { get; set; }
 
     /// <summary>
-    /// Whether this step is running or queued to run, or the journal entry of this step, wait or child is being
+    /// Whether this step is running, or the journal entry of this step, wait or child is being
     /// written.
     /// </summary>
     public bool IsBusy { get; set; }
@@ -86,23 +86,59 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// </summary>
     public StepOrder? Writing { get; set; }
 
-    /// <summary>Whether any code had awaited the call's task before its result was delivered.</summary>
-    public bool WasAwaited { get; set; }
+    /// <summary>Whether this step is due, and waits for its turn to run.</summary>
+    public bool IsQueued { get; set; }
 
-    /// <summary>
-    /// If this is a wait for a signal, which code of the workflow awaits it and would receive the signal. While no code
-    /// does, the wait takes no signal.
-    /// </summary>
-    public Receiver Receiver { get; set; } = Receiver.Workflow;
+    /// <summary>Cancels the token of this step's running attempt. It is null while no attempt runs.</summary>
+    public CancellationTokenSource? Interruption { get; set; }
+
+    /// <summary>The branch of the workflow that has made this call.</summary>
+    public Branch Branch { get; set; } = null!;
+
+    /// <summary>Whether the workflow is still to receive the result of this call.</summary>
+    public bool IsOpen { get; set; }
+
+    /// <summary>Whether the workflow has given this call up, for example because its branch has lost a race.</summary>
+    public bool IsWithdrawn { get; set; }
+
+    /// <summary>Whether this wait for a signal is made for a handler, so that no code of the workflow awaits it.</summary>
+    public bool IsHandler { get; init; }
+
+    /// <summary>What a call of the kind Condition waits for. Its entry in the journal is only its timeout.</summary>
+    public Func<bool>? Condition { get; init; }
+
+    /// <summary>The calls that a call of the kind Stop or Undo must stop or undo.</summary>
+    public List<StepCall>? Targets { get; init; }
+
+    /// <summary>Why this clean-up or undo cannot end without a person, or null if it can.</summary>
+    public string? Problem { get; set; }
+
+    /// <summary>For a failed clean-up, the entry whose failure has ended it, or null if it has thrown by itself.</summary>
+    public StepRecord? FailedEntry { get; init; }
+
+    /// <summary>Whether this is a step or a child, and not only a wait.</summary>
+    public bool HasEffects => kind is JobStepKind.Step or JobStepKind.Child;
+
+    /// <inheritdoc cref="StepRecord.IsBookkeeping"/>
+    public bool IsBookkeeping => StepRecord.IsBookkeepingKind(kind);
+
+    /// <summary>Whether this call continues when its job is cancelled.</summary>
+    public bool OutlastsCancel => IsBookkeeping || Branch.IsInCleanUp;
 
     public StepRecord NewEntry(int version, DateTimeOffset startedAt) =>
         new()
         {
+            Key = Key,
             Kind = kind,
             Name = name,
             StartedAt = startedAt,
             After = After,
             WorkflowTime = WorkflowTime,
             Version = version,
+            Input = Input?.Bytes ?? default,
+            HasInput = Input is not null,
         };
 }
+
+/// <summary>The result type of a call that has no result. Its only value is null.</summary>
+internal abstract class NoResult;

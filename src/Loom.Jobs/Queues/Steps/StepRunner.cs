@@ -5,15 +5,15 @@ namespace Loom.Jobs;
 /// The function acts on other systems, and the worker may die at any moment. So a step with an undo is recorded before
 /// it runs, and can be undone even if its end is never recorded (rule J13). The result and the writes of
 /// <c>CommitWithStep</c> are stored in one transaction. An attempt that is interrupted, because its job or its worker
-/// stops, does not count as a failure.
+/// stops, does not count as a failure, unless the step has its own limit of attempts.
 /// </remarks>
 /// <param name="job">The job under its current claim.</param>
 /// <param name="journal">The job's journal.</param>
-/// <param name="stopNow">
-/// Cancelled as soon as the job is stopped. The claim's own token follows after the drain timeout.
-/// </param>
-internal sealed class StepRunner(JobContext job, Journal journal, CancellationToken stopNow)
+internal sealed class StepRunner(JobContext job, Journal journal)
 {
+    private const string LastAttemptLost =
+        "The last attempt that its MaxAttempts allow was interrupted, so it may or may not have done its work.";
+
     private readonly HeldJob held = job.Held;
 
     /// <summary>
@@ -27,42 +27,43 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
     /// <summary>Runs one attempt of a step, and records its result, its next attempt or its final failure.</summary>
     /// <param name="call">The step.</param>
     /// <param name="before">The step's entry before this attempt. It may not be stored yet.</param>
-    public async Task StepAsync(StepCall call, StepRecord before)
+    /// <param name="stop">Interrupts the attempt.</param>
+    public async Task StepAsync(StepCall call, StepRecord before, CancellationToken stop)
     {
-        JobUndoState undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible;
-        StepAttempt attempt = new(job, journal, before with { DueAt = null, Undo = undo }, isUndo: false)
+        if (before.DueAt is null && before.Attempts >= call.Options.MaxAttempts)
         {
-            Timeout = call.Options.Timeout,
-        };
+            await journal.WriteStepAsync(journal.Ended(call, before, LastAttemptLost), null).ConfigureAwait(false);
+            return;
+        }
 
-        // Record the step before it runs in two cases. If it has an undo, that must run even if the worker dies in the
-        // step. And if the store is nearly full, its refusal must come before the work is done.
-        if ((call.Undo is not null || journal.IsShortOfSpace) && !journal.Shows(attempt.Begun))
+        bool countsEachRun = call.Options.MaxAttempts is not null;
+        StepRecord begun = before with
         {
-            await journal.WriteStepAsync(attempt.Begun, null).ConfigureAwait(false);
+            DueAt = null,
+            Undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible,
+            Attempts = before.Attempts + (countsEachRun ? 1 : 0),
+        };
+        StepAttempt attempt = new(job, journal, begun, isUndo: false) { Timeout = call.Options.Timeout };
+
+        // Record the step before it runs if the worker's death must not hide that: the attempt counts, or the step has
+        // an undo. And if the store is nearly full, its refusal must come before the work is done.
+        if (countsEachRun || ((call.Undo is not null || journal.IsShortOfSpace) && !journal.Shows(begun)))
+        {
+            await journal.WriteStepAsync(begun, null).ConfigureAwait(false);
         }
 
         // This is set when the function has returned. The step's own writes may still fail after that.
         Func<byte[]>? result = null;
-
-        // An interrupted step has no result. So a step whose undo needs the result gets the drain timeout to finish.
-        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
-            held.Token,
-            call.UndoNeedsResult ? default : stopNow
-        );
         try
         {
-            await AttemptAsync(attempt, call, RunAsync, Failed, stop.Token).ConfigureAwait(false);
+            await AttemptAsync(attempt, call, RunAsync, Failed, stop).ConfigureAwait(false);
         }
-        catch (Exception)
-            when (stop.IsCancellationRequested
-                && held is { IsStopped: true, IsLost: false }
-                && !attempt.WasAbandoned
-                && call.UndoNeedsResult
-            )
+        catch (Exception) when (stop.IsCancellationRequested && (held.IsStopped || call.IsWithdrawn) && !held.IsLost)
         {
-            await journal.WriteStepAsync(Unfinished(), null).ConfigureAwait(false);
-            throw;
+            if (call.UndoNeedsResult && !attempt.WasAbandoned)
+            {
+                await journal.WriteStepAsync(Unfinished(), null).ConfigureAwait(false);
+            }
         }
 
         async Task<Func<StepRecord>> RunAsync(CancellationToken token)
@@ -166,7 +167,18 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
 
         async Task<Func<StepRecord>> RunAgainAsync(CancellationToken token)
         {
-            Func<byte[]> value = await call!.Run!(token).ConfigureAwait(false);
+            if (
+                entry.Attempts >= call!.Options.MaxAttempts
+                && entry.Undo != JobUndoState.Failed
+                && entry.UndoAttempts == 0
+            )
+            {
+                throw new WorkflowFaultException(
+                    $"{LastAttemptLost} Its undo needs its result, so a retry runs the step again first."
+                );
+            }
+
+            Func<byte[]> value = await call.Run!(token).ConfigureAwait(false);
 
             // Only the undo gets this result. The workflow has received a failure or the cancel for this step, and must
             // receive the same in each replay.

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Loom.Jobs;
 
 /// <summary>
@@ -8,59 +6,29 @@ namespace Loom.Jobs;
 /// </summary>
 /// <remarks>
 /// <para><see cref="Replay"/> only delivers what the journal has, and this class is what fills the journal. Only the
-/// loop of <see cref="WorkflowRun"/> calls it. Each piece of work runs in the background and wakes that loop when it
-/// has ended, and the loop then calls <see cref="Collect"/>.</para>
+/// loop of <see cref="WorkflowRun"/> calls it. The work itself runs in <see cref="RunningCalls"/>.</para>
 /// <para>A worker may get to a job late, when a signal has arrived and several timers have passed. They must still end
-/// in the order of their times, so that the right one wins a race. And only one signal is delivered at a time, to a
-/// wait that is awaited (rule J11).</para>
+/// in the order of their times, so that the right one wins a race. And only one signal is delivered at a time
+/// (rule J11).</para>
 /// </remarks>
-internal sealed class StepWork(JobContext job, Journal journal, StepRunner runner)
+internal sealed class StepWork(JobContext job, Journal journal, StepRunner runner, RunningCalls running)
 {
     private readonly HeldJob held = job.Held;
-    private readonly ConcurrentQueue<(StepCall Call, Exception? Failure)> finished = [];
 
     // Steps that are due, but must wait because MaxConcurrency steps of this job are running.
-    private readonly Queue<StepCall> queuedSteps = [];
+    private readonly Queue<(StepCall Step, DateTimeOffset Since)> queuedSteps = [];
 
     private readonly List<(StepCall Call, StepRecord Entry)> dueSleeps = [];
 
     /// <summary>The enqueue of the last child with an order key, which the next such child must wait for.</summary>
     private Task lastOrdered = Task.CompletedTask;
 
-    private int active;
-    private int runningSteps;
-
-    /// <summary>Whether a step is running, or a write is in flight.</summary>
-    public bool IsActive => active > 0;
-
-    /// <summary>
-    /// The first exception with which the background work for a workflow's step, wait or child has ended, or null if
-    /// there is none. No further work may start after it.
-    /// </summary>
-    public Exception? Failure { get; private set; }
+    // The waits whose end the workflow has not received yet, with the time at which each has ended.
+    private readonly List<(StepCall Call, DateTimeOffset Time)> endingWaits = [];
 
     public Mailbox Mailbox { get; } = new(job.Held);
 
-    /// <summary>
-    /// Tells the replay of the steps, enqueues and writes that have ended in the background. Only after this may the
-    /// workflow receive their results, and later ones.
-    /// </summary>
-    public void Collect(Replay replay)
-    {
-        while (finished.TryDequeue(out (StepCall Call, Exception? Failure) one))
-        {
-            active--;
-            if (one.Call.Kind == JobStepKind.Step)
-            {
-                runningSteps--;
-            }
-
-            one.Call.IsBusy = false;
-            journal.Release(one.Call);
-            Failure ??= one.Failure;
-            replay.Examine(one.Call);
-        }
-    }
+    private BranchWork Branches => field ??= new(job, journal, runner, running);
 
     /// <summary>
     /// Starts the workflow's steps, waits and children that need work now, and sets timers for those that need it
@@ -77,23 +45,69 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
 
         while (replay.Open.ToExamine.TryDequeue(out StepCall? call))
         {
-            if (call is { HasEnded: false, IsBusy: false })
+            if (call.IsWithdrawn)
+            {
+                EndWithdrawn(replay, call, now);
+            }
+            else if (call is { HasEnded: false, IsBusy: false, IsQueued: false })
             {
                 Examine(replay, call, now);
             }
         }
 
         EndSleeps(replay, now);
-        while (runningSteps < held.Worker.Options.MaxConcurrency && queuedSteps.TryDequeue(out StepCall? step))
-        {
-            runningSteps++;
-            StepRecord entry = EntryToContinue(replay, step, now);
-            Begin(step, () => runner.StepAsync(step, entry));
-        }
-
         if (replay.Open.SignalWaits.Count > 0)
         {
             ServeSignalWaits(replay, now);
+        }
+
+        BeginSteps(replay, now);
+        if (replay.Open.Bookkeeping.Count > 0)
+        {
+            Branches.BeginDue(replay, now);
+        }
+    }
+
+    /// <summary>
+    /// Starts the steps that are due. A step waits for the signals and timers that came before it, because one of them
+    /// may stop its branch.
+    /// </summary>
+    private void BeginSteps(Replay replay, DateTimeOffset now)
+    {
+        endingWaits.RemoveAll(static wait => !wait.Call.IsBusy);
+        DateTimeOffset? ending = endingWaits.Count == 0 ? null : endingWaits.Min(static wait => wait.Time);
+        while (
+            running.Steps < held.Worker.Options.MaxConcurrency
+            && queuedSteps.TryPeek(out (StepCall Step, DateTimeOffset Since) first)
+            && (ending is null || first.Since < ending)
+        )
+        {
+            queuedSteps.Dequeue();
+            first.Step.IsQueued = false;
+            if (first.Step.IsOpen)
+            {
+                running.BeginStep(first.Step, EntryToContinue(replay, first.Step, now), runner);
+            }
+        }
+    }
+
+    private void EndWait(StepCall call, DateTimeOffset time, Func<Task> write)
+    {
+        endingWaits.Add((call, time));
+        running.Begin(call, write);
+    }
+
+    /// <summary>
+    /// Interrupts a step that the workflow has given up. Once a step or a wait has no more work, its entry is closed,
+    /// and gets the position at which it is undone.
+    /// </summary>
+    private void EndWithdrawn(Replay replay, StepCall call, DateTimeOffset now)
+    {
+        running.Interrupt(call);
+        if (call is { IsBusy: false, Kind: not JobStepKind.Child } && OpenEntry(call) is { } entry)
+        {
+            StepOrder next = replay.Delivered with { Sequence = replay.Delivered.Sequence + 1 };
+            running.Begin(call, () => journal.WithdrawAsync(entry with { Order = next, EndedAt = now }));
         }
     }
 
@@ -113,7 +127,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         StepRecord? stored = journal.Entries.Find(call.Key);
         if (stored is null)
         {
-            bool isWait = call.Kind is JobStepKind.Sleep or JobStepKind.Signal;
+            bool isWait = !call.HasEffects;
             return call.NewEntry(replay.Version, isWait ? StartOfWait(replay, call, now) : now);
         }
 
@@ -138,7 +152,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     /// </remarks>
     private DateTimeOffset StartOfWait(Replay replay, StepCall call, DateTimeOffset now)
     {
-        bool isTimeLimit = call.Kind == JobStepKind.Signal || replay.Open.Count > 1;
+        bool isTimeLimit = call.Kind != JobStepKind.Sleep || replay.Open.Count > 1;
         bool wasHeldUp = held.Waited.Unread is not null || replay.HasDroppedOpenCall;
         return isTimeLimit && wasHeldUp ? now : call.WorkflowTime;
     }
@@ -150,23 +164,31 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         {
             // A child that has failed, or was stopped with an ancestor, is enqueued again only after a retry of this
             // job.
-            if (stored is null || (stored.State != JobState.Waiting && stored.Round < held.Record.Revival))
+            if (
+                stored is null or { State: JobState.Cancelled }
+                || (stored.State != JobState.Waiting && stored.Round < held.Record.Revival)
+            )
             {
                 BeginChild(call, EntryToContinue(replay, call, now), stored);
             }
         }
-        else if (call.Kind == JobStepKind.Sleep)
+        else if (call.Kind is JobStepKind.Sleep or JobStepKind.Condition)
         {
             ExamineSleep(replay, call, now);
         }
-        else if (call.Kind == JobStepKind.Step && EntryToContinue(replay, call, now).DueAt is { } due && due > now)
+        else if (
+            call.Kind == JobStepKind.Step
+            && stored is not null
+            && EntryToContinue(replay, call, now).DueAt is { } due
+            && due > now
+        )
         {
             replay.Open.SetTimer(call, due);
         }
         else if (call.Kind == JobStepKind.Step)
         {
-            call.IsBusy = true;
-            queuedSteps.Enqueue(call);
+            call.IsQueued = true;
+            queuedSteps.Enqueue((call, now));
         }
     }
 
@@ -182,7 +204,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     /// <summary>
     /// Ends the workflow's delays whose time has passed, the earliest first. A delay waits while a signal or a timeout
     /// that happened before it is not delivered yet, because a late worker must not change the winner of a
-    /// <c>Task.WhenAny</c>.
+    /// race.
     /// </summary>
     private void EndSleeps(Replay replay, DateTimeOffset now)
     {
@@ -203,7 +225,9 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             }
             else
             {
-                Begin(sleep.Call, () => journal.WriteAsync(journal.Ended(sleep.Call, sleep.Entry, error: null)));
+                EndWait(sleep.Call, EndOf(sleep), () =>
+                    journal.WriteAsync(journal.Ended(sleep.Call, sleep.Entry, error: null))
+                );
             }
         }
 
@@ -228,7 +252,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
 
         if (OpenEntry(call)?.DueAt != due)
         {
-            Begin(call, () => journal.WriteAsync(entry with { DueAt = due }));
+            running.Begin(call, () => journal.WriteAsync(entry with { DueAt = due }));
         }
 
         replay.Open.SetTimer(call, due);
@@ -241,8 +265,9 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     private List<(StepCall Call, StepRecord Entry)> WaitsOf(Replay replay, DateTimeOffset now) =>
         [
             .. replay
-                .Open.SignalWaits.Where(static call => call.Receiver != Receiver.None)
-                .OrderByDescending(static call => call.Receiver)
+                .Open.SignalWaits.Where(call =>
+                    !replay.IsFinished || call is { OutlastsCancel: true, IsHandler: false }
+                )
                 .Select(call => (call, EntryToContinue(replay, call, now))),
         ];
 
@@ -263,7 +288,10 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             StepRecord ended = journal.Ended(taker, takerEntry with { Result = signal.Value }, error: null);
             if (journal.FirstWriting == ended.Order)
             {
-                Begin(taker, () => Mailbox.TakeAsync(journal, ended, signal));
+                // The workflow's time is that of the signal, so a late worker does not move the timeouts that follow.
+                EndWait(taker, signal.SentAt, () =>
+                    Mailbox.TakeAsync(journal, ended with { EndedAt = signal.SentAt }, signal)
+                );
             }
             else
             {
@@ -287,7 +315,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
                     },
                     $"No signal has come within {call.Delay}. {Mailbox.DescribeUnread()}".TrimEnd()
                 );
-                Begin(call, () => journal.WriteAsync(timedOut, [Mailbox.HasNothingNew]));
+                EndWait(call, EndOf((call, entry)), () => journal.WriteAsync(timedOut, [Mailbox.HasNothingNew]));
                 return;
             }
         }
@@ -300,7 +328,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     private void BeginChild(StepCall call, StepRecord fresh, StepRecord? failed)
     {
         (string queue, NewJob first) = call.Child;
-        JobRecord child = first.Record with { StopKeys = held.StopKeysOfChildren };
+        JobRecord child = first.Record with { StopKeys = call.OutlastsCancel ? null : held.StopKeysOfChildren };
         Operation[] writes = child.HasPayload ? [held.Keys.DataOf(child).Put(JobWrites.Payload, first.Payload)] : [];
         if (failed is not null)
         {
@@ -311,7 +339,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         }
 
         Task before = child.OrderKey is null ? Task.CompletedTask : lastOrdered;
-        Begin(call, StartEnqueue);
+        running.Begin(call, StartEnqueue);
 
         Task StartEnqueue()
         {
@@ -331,33 +359,5 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             await before.ConfigureAwait(false);
             await journal.EnqueueAsync(fresh with { Queue = queue }, child, writes).ConfigureAwait(false);
         }
-    }
-
-    private void Begin(StepCall call, Func<Task> work)
-    {
-        active++;
-        call.IsBusy = true;
-        _ = FinishAsync(call, work);
-    }
-
-    private async Task FinishAsync(StepCall call, Func<Task> work)
-    {
-        Exception? failure = null;
-        try
-        {
-            await work().ConfigureAwait(false);
-        }
-        catch (LoomException refusal) when (JobValues.WhyNotStored(refusal) is { } why)
-        {
-            failure = WorkflowFaults.NotStored($"The value of the {call.Subject}", why);
-        }
-        // The run's loop finds the exception in Failure, and ends with it.
-        catch (Exception exception)
-        {
-            failure = exception;
-        }
-
-        finished.Enqueue((call, failure));
-        held.Changed?.Invoke();
     }
 }

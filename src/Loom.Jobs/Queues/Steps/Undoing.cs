@@ -1,8 +1,8 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// Runs the undos (compensations) of a stopped job whose workflow has ended, in the reverse order of its steps
-/// (rule J13).
+/// Runs the undos (compensations) of a stopped job whose workflow has ended, or of the losers of a race, in the
+/// reverse order of their steps (rule J13).
 /// </summary>
 /// <remarks>
 /// <para>An undo is a function, and cannot be stored. So the workflow is replayed first, and the undos come from its
@@ -16,7 +16,7 @@ namespace Loom.Jobs;
 /// it.</item>
 /// </list>
 /// </remarks>
-internal sealed class Undoing(JobContext job, Journal journal, Replay replay, StepRunner runner)
+internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, StepCall?> callOf, StepRunner runner)
 {
     private readonly HeldJob held = job.Held;
 
@@ -25,36 +25,15 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
-    /// <summary>
-    /// Runs the undos (compensations) of the job's steps until all are done, one has failed for good, or the job must
-    /// wait.
-    /// </summary>
-    /// <param name="maySkip">
-    /// False if the caller's last skip was meant for a clean-up step, and so not for an undo.
-    /// </param>
-    /// <returns>How the claim ends, or null if the worker is stopping or has lost the job.</returns>
-    public async Task<RunEnd?> RunAsync(bool maySkip)
+    /// <summary>Runs the undos of all steps and children of the job.</summary>
+    /// <returns>Why some have not run, or null if all are done.</returns>
+    public async Task<UndoHalt?> UndoJobAsync()
     {
-        // A step whose end was never recorded counts as the last one, and so is undone first.
-        List<StepRecord> all =
-        [
-            .. journal
-                .Entries.All.OrderByDescending(entry => (entry.State == JobState.Waiting, entry.Order))
-                .ThenBy(entry => entry.Name, StringComparer.Ordinal),
-        ];
-        if (all.Exists(entry => entry.IsOpenChild))
-        {
-            return RunEnd.Waiting("its children", null, journal.Entries.Revision);
-        }
-
-        Queue<StepRecord> due = new(all.Where(entry => entry.AwaitsUndo));
-        if (due.FirstOrDefault(HasFailed) is { } failed)
-        {
-            return PutAside(failed);
-        }
+        List<StepRecord> all = journal.Entries.All;
+        Queue<StepRecord> due = LastFirst(all);
 
         // A skip applies once. Any entry that was written since it was requested shows that it was used.
-        if (maySkip && all.TrueForAll(entry => entry.Round < held.Record.SkipsUndoBefore))
+        if (all.TrueForAll(entry => entry.Round < held.Record.SkipsUndoBefore && !journal.IsSkipped(entry)))
         {
             // An undo that kills its workers has no recorded failure. In that case, the skip means the next undo.
             StepRecord? asked = due.FirstOrDefault(entry => entry.Undo == JobUndoState.Failed) ?? due.FirstOrDefault();
@@ -67,34 +46,42 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
             }
         }
 
-        while (due.Count > 0)
-        {
-            if (held.Token.IsCancellationRequested || job.WorkerStop.IsCancellationRequested)
-            {
-                return null;
-            }
-
-            if (await UndoFirstAsync(due).ConfigureAwait(false) is { } end)
-            {
-                return end;
-            }
-        }
-
-        // A child that has failed and undone itself does not count, because it leaves the other steps of its parent as
-        // they were.
-        bool isUndone = journal.Entries.All.Exists(entry =>
-            entry is { Undo: JobUndoState.Done } and ({ State: JobState.Done } or { Kind: JobStepKind.Step })
-        );
-        return RunEnd.Undone(isUndone);
+        return await RunAsync(all, due).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Returns the outcome that marks the job as dead, because the undo of this step or child has failed for good.
-    /// </summary>
-    public static RunEnd PutAside(StepRecord failed) =>
-        RunEnd.PutAside(
+    /// <summary>Runs the undos of the calls that the losers of a race have made.</summary>
+    /// <returns>Why some have not run, or null if all are done.</returns>
+    public Task<UndoHalt?> UndoLosersAsync(StepCall race)
+    {
+        List<StepRecord> all =
+        [
+            .. race.Targets!.Select(call => journal.Entries.Find(call.Key))
+                .OfType<StepRecord>()
+                .Select(entry => entry with { IsLost = true }),
+        ];
+        Queue<StepRecord> due = LastFirst(all);
+        if (journal.IsSkipped(journal.Entries.Find(race.Key)))
+        {
+            skipped = due.FirstOrDefault(entry =>
+                entry.Undo == JobUndoState.Failed && entry.Round < held.Record.SkipsUndoBefore
+            )?.Key;
+        }
+
+        return RunAsync(all, due);
+    }
+
+    /// <summary>Returns the entries that need an undo. One whose end was never recorded counts as the last.</summary>
+    private static Queue<StepRecord> LastFirst(List<StepRecord> all) =>
+        new(
+            all.Where(entry => entry.AwaitsUndo)
+                .OrderByDescending(entry => (entry.State == JobState.Waiting, entry.Order))
+                .ThenBy(entry => entry.Name, StringComparer.Ordinal)
+        );
+
+    private static UndoHalt Failed(StepRecord failed) =>
+        new(
             $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. If you undo it by hand, skip it. {failed.Error}",
-            hasUndo: true
+            HasFailed: true
         );
 
     /// <summary>
@@ -115,20 +102,38 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
         }
     }
 
-    /// <summary>
-    /// Takes the next action for the first step or child in <paramref name="due"/> that needs an undo. Returns the
-    /// outcome with which the worker gives up the job, or null if the caller can continue.
-    /// </summary>
-    private async Task<RunEnd?> UndoFirstAsync(Queue<StepRecord> due)
+    private async Task<UndoHalt?> RunAsync(List<StepRecord> all, Queue<StepRecord> due)
     {
-        StepRecord entry = journal.Entries.Find(due.Peek().Key)!;
+        if (all.Exists(entry => entry.IsOpenChild))
+        {
+            return new UndoHalt("its children");
+        }
+
+        UndoHalt? halt = due.FirstOrDefault(HasFailed) is { } failed ? Failed(failed) : null;
+        while (halt is null && due.Count > 0)
+        {
+            held.Token.ThrowIfCancellationRequested();
+            job.WorkerStop.ThrowIfCancellationRequested();
+            halt = await UndoFirstAsync(due).ConfigureAwait(false);
+        }
+
+        return halt;
+    }
+
+    /// <summary>
+    /// Takes the next action for the first step or child in <paramref name="due"/> that needs an undo. Returns why
+    /// the undos must wait, or null if the caller can continue.
+    /// </summary>
+    private async Task<UndoHalt?> UndoFirstAsync(Queue<StepRecord> due)
+    {
+        StepRecord entry = journal.Entries.Find(due.Peek().Key)! with { IsLost = due.Peek().IsLost };
         if (!entry.AwaitsUndo)
         {
             due.Dequeue();
         }
         else if (HasFailed(entry))
         {
-            return PutAside(entry);
+            return Failed(entry);
         }
         else if (entry.Kind == JobStepKind.Child)
         {
@@ -137,11 +142,11 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
                 await Task.WhenAll(some.Select(UndoChildAsync)).ConfigureAwait(false);
             }
 
-            return RunEnd.Waiting("the undo of its children", null, journal.Entries.Revision);
+            return new UndoHalt("the undo of its children");
         }
         else if (entry.DueAt > Now && entry.Undo == JobUndoState.Running && entry.Round == held.Record.Round)
         {
-            return RunEnd.Waiting($"the undo of the {entry.Subject}", entry.DueAt, journal.Entries.Revision);
+            return new UndoHalt($"the undo of the {entry.Subject}", entry.DueAt);
         }
         else if (entry.Key == skipped)
         {
@@ -155,7 +160,7 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
         }
         else
         {
-            await runner.UndoAsync(entry, replay.Find(entry)).ConfigureAwait(false);
+            await runner.UndoAsync(entry, callOf(entry)).ConfigureAwait(false);
         }
 
         return null;
@@ -175,3 +180,9 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
         return journal.EnqueueAsync(entry with { Undo = JobUndoState.Running }, child, []);
     }
 }
+
+/// <summary>Why the undos of a job or of a race cannot continue now.</summary>
+/// <param name="Text">What they wait for, or the error if one has failed.</param>
+/// <param name="Due">When the next attempt of an undo is due, or null if they wait for a child or a person.</param>
+/// <param name="HasFailed">Whether an undo has failed for good.</param>
+internal sealed record UndoHalt(string Text, DateTimeOffset? Due = null, bool HasFailed = false);

@@ -5,9 +5,20 @@ namespace Loom.Jobs;
 /// </summary>
 internal static class WorkflowFaults
 {
+    public const string CancelNotReceived =
+        "The workflow has not received the cancel, so its catch and finally blocks have not run. It awaits something that is no call of its job. Use job.OnSignal and job.WaitUntilAsync in place of a TaskCompletionSource.";
+
+    /// <summary>Returns whether an exception has this type, or the workflow has wrapped one of this type in it.</summary>
+    public static bool Has<TException>(Exception? exception) =>
+        exception is not null && (exception is TException || Has<TException>(exception.InnerException));
+
+    /// <summary>Returns the exception that parks a job whose workflow has thrown this one.</summary>
+    public static Exception Of(Exception thrown) =>
+        thrown is WorkflowFaultException || JobValues.IsForOtherVersion(thrown) ? thrown : Threw(thrown);
+
     public static WorkflowFaultException ForeignAwait() =>
         new(
-            "The workflow awaits something that is no call of its job, or calls its job from another thread. Move I/O, Task.Run and Parallel.ForEachAsync into job.StepAsync, use job.DelayAsync in place of Task.Delay and WaitAsync, and leave out ConfigureAwait(false) and Task.WhenEach."
+            "The workflow awaits something that is no call of its job, or calls its job from another thread. Move I/O, Task.Run and Parallel.ForEachAsync into job.StepAsync, use job.DelayAsync in place of Task.Delay and WaitAsync, use job.WaitUntilAsync in place of a TaskCompletionSource, and leave out ConfigureAwait(false)."
         );
 
     public static WorkflowFaultException Blocked(TimeSpan time) =>
@@ -35,9 +46,45 @@ internal static class WorkflowFaults
             $"Version {stored} of the workflow has run this job, and this worker has version {own}. Deploy version {stored} or a later one."
         );
 
-    public static WorkflowFaultException PassedOver(Exception failure) =>
+    public static WorkflowFaultException OtherWinner(StepCall undone) =>
         new(
-            $"A task has failed, and the workflow has gone on without awaiting it. Await the winner of Task.WhenAny, and catch StepFailedException to go on. {(failure is JobFailedException ? failure.Message : failure)}"
+            $"The {undone.Subject} was undone because its branch had lost a race, and in this run it has not lost. Keep the old race under !job.IsVersionAtLeast."
+        );
+
+    public static WorkflowFaultException ChangedInput(string step) =>
+        new(
+            $"The step '{step}' gets another input than an earlier run has recorded. If the input rests on a service, a time or a random number, read that in an earlier step. If this version has changed it, raise its [JobVersion] and keep the old input under !job.IsVersionAtLeast. A cancel undoes the job with the recorded input."
+        );
+
+    public static WorkflowFaultException CallInStep(string step) =>
+        new(
+            $"The step '{step}' cannot take a step, wait or end its job. Nothing was written. Move the call into the workflow, or call a child."
+        );
+
+    public static WorkflowFaultException CallInCallback(string name) =>
+        new(
+            $"A handler of a signal or a condition has called '{name}', and cannot await it. Only set a variable there, await job.WaitUntilAsync for it, and make the call after that."
+        );
+
+    public static WorkflowFaultException CallAfterCancel(string name, string reason) =>
+        new(
+            $"The call '{name}' was refused, because it came after a cancel: {reason} If it cleans up, put it into job.CleanUpAsync. Otherwise let the JobCanceledException pass, and use job.FanOutAsync in place of a semaphore."
+        );
+
+    public static WorkflowFaultException HandlerThrew(string kind, Exception thrown) =>
+        new(
+            $"The handler of the signal {kind} has thrown. Fix it. To fail the job, set a variable there, and throw in the workflow. {thrown}",
+            thrown
+        );
+
+    public static WorkflowFaultException TwoReceivers(string kind) =>
+        new(
+            $"The signal {kind} has a handler and a second receiver, and only one could get it. Dispose of the result of job.OnSignal first, or use job.WaitUntilAsync for what the handler sets."
+        );
+
+    public static WorkflowFaultException ContinuesInBranch() =>
+        new(
+            "The workflow calls job.ContinueAsNewAsync in a race, a fan-out or a clean-up. Call it after that has ended."
         );
 
     public static WorkflowFaultException TooManyCalls(int calls, int mebibytes) =>

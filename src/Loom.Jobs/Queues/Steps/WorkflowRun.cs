@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
 using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
@@ -36,8 +35,7 @@ namespace Loom.Jobs;
 /// <item>The run returns only when all work that it has started has ended, or was abandoned.</item>
 /// </list>
 /// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
-internal sealed class WorkflowRun
+internal sealed partial class WorkflowRun
 {
     /// <summary>
     /// After this time, a job with a signal that this version cannot read is offered to the workers again.
@@ -51,26 +49,24 @@ internal sealed class WorkflowRun
     private readonly Func<WorkflowContext, Task> workflow;
     private readonly Journal journal;
     private readonly StepRunner runner;
-    private readonly StepWork work;
     private readonly AsyncStateTracker changed = new();
-    private readonly CancellationTokenSource stopNow = new();
+    private readonly RunningCalls running;
     private readonly IdleWait idle;
+    private StepWork work;
     private Replay replay;
-
-    // Whether the caller's last skip was meant for a clean-up step of the workflow, so that it must not skip an undo
-    // too.
-    private bool isSkipUsed;
 
     public WorkflowRun(JobContext job, Func<WorkflowContext, Task> workflow, int version)
     {
         this.job = job;
         this.workflow = workflow;
         held = job.Held;
-        replay = held.Worker.Replays.Take(held) ?? new Replay(workflow, version, job, new StepEntries());
-        replay.Job = job;
+        ReplayedJob replayed = ReplayedJob.Of(job);
+        replay = held.Worker.Replays.Take(held) ?? new Replay(workflow, version, replayed, new StepEntries());
+        replay.Job = replayed;
         journal = new Journal(held, replay.Entries, version);
-        runner = new StepRunner(job, journal, stopNow.Token);
-        work = new StepWork(job, journal, runner);
+        runner = new StepRunner(job, journal);
+        running = new RunningCalls(held, journal);
+        work = new StepWork(job, journal, runner, running);
         idle = new IdleWait(changed, held.Store.Time);
     }
 
@@ -136,9 +132,11 @@ internal sealed class WorkflowRun
         using CancellationTokenRegistration lost = held.Token.Register(held.Changed);
         try
         {
-            for (State state = State.Replaying; state != State.Ended; )
+            // A job that is ended by force is undone even if its workflow blocks, so ReplayAsync watches that one.
+            Replay? Watched() => Record.Termination == JobTermination.None ? replay : null;
+            if (!await BlockedWorkflow.WatchAsync(Task.Run(RunStatesAsync), Watched).ConfigureAwait(false))
             {
-                state = await NextAsync(state).ConfigureAwait(false);
+                Failure = replay.Fault;
             }
         }
         catch (JournalFullException full)
@@ -157,14 +155,27 @@ internal sealed class WorkflowRun
         }
 
         await DrainAsync().ConfigureAwait(false);
-        if (End?.Outcome == RunEnd.Waits && !IsStopping && work.Failure is null)
+        if (End?.Outcome == RunEnd.Waits && !IsStopping && running.Failure is null)
         {
             held.Worker.Replays.Keep(held, replay);
         }
 
-        if (Failure is not null)
+        ThrowIfAny(Failure);
+    }
+
+    private async Task RunStatesAsync()
+    {
+        for (State state = State.Replaying; state != State.Ended; )
         {
-            ExceptionDispatchInfo.Throw(Failure);
+            state = await NextAsync(state).ConfigureAwait(false);
+        }
+    }
+
+    private static void ThrowIfAny(Exception? exception)
+    {
+        if (exception is not null)
+        {
+            ExceptionDispatchInfo.Throw(exception);
         }
     }
 
@@ -188,11 +199,7 @@ internal sealed class WorkflowRun
             return State.Stopping;
         }
 
-        if (journal.Entries.Version > replay.Version)
-        {
-            throw WorkflowFaults.NewerVersion(journal.Entries.Version, replay.Version);
-        }
-
+        ThrowIfAny(replay.Outdated());
         if (!IsStopping && journal.Entries.HasBegunUndo)
         {
             // The job was ended by force in the middle of its undos, and then retried. Some steps may be undone, so it
@@ -200,23 +207,15 @@ internal sealed class WorkflowRun
             return EndWith(RunEnd.Restarted);
         }
 
-        await replay.AdvanceAsync(limit: null).ConfigureAwait(false);
         if (Record.Termination == JobTermination.WithUndo)
         {
+            await AdvanceDespiteBugsAsync(replay).ConfigureAwait(false);
             return State.Stopping;
         }
 
-        ThrowIfFaulty();
-
-        // No new call may start before this check, because it could be a recorded call under another name.
-        if (replay.FirstMissed() is { } missed)
-        {
-            throw WorkflowFaults.Departs(
-                missed,
-                replay.Open.All.FirstOrDefault(call => journal.Entries.Find(call.Key) is null)
-            );
-        }
-
+        // No new call may start before these checks, because it could be a recorded call under another name.
+        replay.Advance(limit: null);
+        ThrowIfAny(replay.Fault ?? replay.Departure() ?? (IsStopping ? null : replay.ChangedInput));
         if (replay.CancelledAt is null)
         {
             return IsStopping ? State.Stopping : State.Running;
@@ -230,15 +229,15 @@ internal sealed class WorkflowRun
         while (true)
         {
             AsyncStateTracker.Token seen = changed.CurrentState;
-            work.Collect(replay);
+            running.Collect(replay);
             ThrowIfHalted();
             if (journal.IsStale)
             {
                 await journal.ReadAsync().ConfigureAwait(false);
             }
 
-            await replay.AdvanceAsync(journal.FirstWriting).ConfigureAwait(false);
-            ThrowIfFaulty();
+            replay.Advance(journal.FirstWriting);
+            ThrowIfAny(replay.Fault);
 
             // After the cancel, an exception of the workflow is not enough to conclude, because a helper method may
             // still be cleaning up.
@@ -250,152 +249,57 @@ internal sealed class WorkflowRun
                 return State.Concluding;
             }
 
+            ThrowIfAny(replay.ChangedInput);
             job.WorkerStop.ThrowIfCancellationRequested();
             await work.BeginDueAsync(replay).ConfigureAwait(false);
-            if (work.IsActive)
+            if (running.IsActive)
             {
                 await idle.UntilAsync(seen, replay.Open.NextDue, default).ConfigureAwait(false);
             }
             else if (seen.Equals(changed.CurrentState))
             {
-                return EndWith(Suspension());
+                if (replay.Open.Bookkeeping.Exists(static call => call.Problem is not null))
+                {
+                    return await ReportProblemAsync().ConfigureAwait(false);
+                }
+
+                if (!await ShortWait.TryAsync(job, replay.Open, idle, seen).ConfigureAwait(false))
+                {
+                    return EndWith(Suspension());
+                }
             }
         }
-    }
-
-    private async Task<State> StopAsync()
-    {
-        await held.Worker.Queue.StopChildrenAsync(held.Id, Record, held.Token).ConfigureAwait(false);
-        if (Record.Termination == JobTermination.WithoutUndo)
-        {
-            return EndWith(RunEnd.Undone(isUndone: false));
-        }
-
-        // A workflow that has thrown may have left helper methods behind. They need the cancel too, so that their catch
-        // and finally blocks run.
-        bool isAwaiting = replay.Thrown is null
-            ? replay.Open.Count > 0
-            : replay.Open.All.Any(call => TaskWaiters.IsAwaited(call.Task));
-        if (Record.Termination == JobTermination.WithUndo || !isAwaiting)
-        {
-            return Record.Termination == JobTermination.None ? State.Concluding : State.Undoing;
-        }
-
-        if (journal.Entries.All.Exists(entry => entry.IsOpenChild))
-        {
-            return EndWith(RunEnd.Waiting("its children", null, journal.Entries.Revision));
-        }
-
-        await journal.WriteCancelAsync().ConfigureAwait(false);
-        return State.Running;
     }
 
     private async Task<State> ConcludeAsync()
     {
-        Exception? thrown = replay.CancelledAt is { } at ? replay.Failures.FirstOfCleanUp(at) : null;
-        thrown ??= replay.Thrown ?? (IsStopping ? null : IgnoredFailure());
-        JobFailedException? failure = StepFailures.FailureIn(thrown);
-        StepRecord? failed = failure is null ? null : replay.Failures.EntryOf(failure, replay.Delivered);
-        bool isCleanUp = replay.CancelledAt is { } cancel && failed?.After.CompareTo(cancel) >= 0;
-        bool isSkipped = isCleanUp && failed!.Round < Record.SkipsUndoBefore;
-        bool isRetried =
-            failed is { Undo: not JobUndoState.Failed }
-            && failed.Round < Record.Revival
-            && !replay.TakenBack.Contains(failed.Key);
-        if (isRetried && !isSkipped && (isCleanUp || !IsStopping) && !work.IsActive)
-        {
-            // No recorded call depends on a failure that came after the last call. So those steps get their attempts
-            // again too.
-            IEnumerable<StepRecord> beside = replay.Failures.UnthrownAfter(journal.Entries.LastAfter ?? default);
-            replay.TakenBack.UnionWith(beside.Append(failed!).Select(entry => entry.Key));
-            return State.Retrying;
-        }
-
         if (IsStopping)
         {
             await DrainAsync().ConfigureAwait(false);
-            isSkipUsed = isSkipped && failed!.Round + 1 == Record.SkipsUndoBefore;
-            return isCleanUp && !isSkipped ? EndWith(Undoing.PutAside(failed!)) : State.Undoing;
+            return State.Undoing;
         }
 
-        if (failure is null && replay.Thrown is { } cancelled)
+        if (replay.Thrown is not { } thrown)
+        {
+            RunEnd end = await new WorkflowCompletion(held, replay, work.Mailbox).EndAsync().ConfigureAwait(false);
+            return EndWith(end.Then((record, _) => record with { MinVersion = replay.Version }));
+        }
+
+        if (!WorkflowFaults.Has<JobFailedException>(thrown))
         {
             return EndWith(
-                new RunEnd("cancelled", (record, _) =>
-                    record.GivenBack().Stopping(JobState.Cancelled, cancelled.Message)
-                )
+                new RunEnd("cancelled", (record, _) => record.GivenBack().Stopping(JobState.Cancelled, thrown.Message))
             );
         }
 
-        if (failure is not null)
+        if (TryTakeBack(replay.EntryOf(thrown)))
         {
-            Failure = thrown;
-            return EndWith(Failed(thrown!, failed));
+            return State.Retrying;
         }
 
-        return EndWith(await new WorkflowCompletion(held, replay, work.Mailbox).EndAsync().ConfigureAwait(false));
-    }
-
-    /// <summary>
-    /// Returns a failure that the workflow has never awaited, or null if there is none. It counts as if the workflow
-    /// had thrown it in its last line, so any other exception parks the job.
-    /// </summary>
-    private JobFailedException? IgnoredFailure() =>
-        replay.Failures.FirstIgnored() is { } ignored
-            ? StepFailures.FailureIn(ignored) ?? throw WorkflowFaults.Threw(ignored)
-            : null;
-
-    private RunEnd Failed(Exception thrown, StepRecord? failed)
-    {
+        Failure = thrown;
         string error = thrown is JobFailedException { InnerException: null } ? thrown.Message : thrown.ToString();
-
-        // A step in a catch block may be a refund, or a second way to succeed. Only a person can tell, so the error
-        // names both steps.
-        if (failed is not null && replay.Failures.CaughtBefore(failed) is { } caught)
-        {
-            error =
-                $"If the {failed.Subject} was to clean up after the failed {caught.Subject}, that is still to do. {error}";
-        }
-
-        return RunEnd.Failed(error, retryAt: null).Then((record, _) => record.CausedBy(thrown));
-    }
-
-    /// <summary>
-    /// Replays the workflow without the recorded failure or cancel that a retry of the job withdraws, to see whether
-    /// the job can continue.
-    /// </summary>
-    /// <remarks>
-    /// That replay must still make all recorded calls. If it does not, the workflow has acted on the failure, for
-    /// example with a refund. Continuing would then ship the goods after that refund, so the job starts from the top
-    /// instead (rule J13).
-    /// </remarks>
-    private async Task<State> RetryAsync()
-    {
-        Replay again = new(workflow, replay.Version, job, journal.Entries)
-        {
-            TakenBack = IsStopping ? replay.TakenBack : [.. replay.TakenBack, StepRecord.CancelKey],
-        };
-        await again.AdvanceAsync(limit: null).ConfigureAwait(false);
-        if (again.Fault is null && again.FirstMissed() is null)
-        {
-            replay = again;
-            if (!IsStopping)
-            {
-                await journal.WithdrawCancelAsync().ConfigureAwait(false);
-            }
-
-            return State.Running;
-        }
-
-        bool owesUndo = journal.Entries.All.Exists(entry => entry.AwaitsUndo || entry.IsOpenChild);
-        return IsStopping || owesUndo ? State.Concluding : EndWith(RunEnd.Restarted);
-    }
-
-    private async Task<State> UndoAsync()
-    {
-        End = await new Undoing(job, journal, replay, runner).RunAsync(maySkip: !isSkipUsed).ConfigureAwait(false)
-            ?? throw new OperationCanceledException(held.Token);
-        return State.Ended;
+        return EndWith(RunEnd.Failed(error, retryAt: null).Then((record, _) => record.CausedBy(thrown)));
     }
 
     /// <summary>
@@ -456,67 +360,10 @@ internal sealed class WorkflowRun
 
     private void ThrowIfHalted()
     {
-        if (work.Failure is { } failure)
-        {
-            ExceptionDispatchInfo.Throw(failure);
-        }
-
+        ThrowIfAny(running.Failure);
         if (held.IsStopped || held.Token.IsCancellationRequested)
         {
             throw new OperationCanceledException(held.Token);
-        }
-    }
-
-    /// <summary>
-    /// Throws if the replay cannot continue, or the workflow has thrown something unexpected. Only a failure and the
-    /// cancel say something about the job. Any other exception is a bug, and parks the job until a fix is deployed.
-    /// </summary>
-    private void ThrowIfFaulty()
-    {
-        Exception? thrown = replay.Thrown;
-        bool isExpected =
-            thrown is null
-            || StepFailures.FailureIn(thrown) is not null
-            || (replay.CancelledAt is not null && thrown is OperationCanceledException)
-            || StepFailures.IsCancel(thrown);
-        Exception? fault = replay.Fault ?? (isExpected ? null : thrown);
-        if (fault is not null)
-        {
-            bool isKnown = fault is WorkflowFaultException || JobValues.IsForOtherVersion(fault);
-            ExceptionDispatchInfo.Throw(isKnown ? fault : WorkflowFaults.Threw(fault));
-        }
-    }
-
-    /// <summary>
-    /// Waits for the workflow's running steps and writes to end. If the job is going to be undone, it first cancels
-    /// those steps. If the job was stopped, it also stops its children at once.
-    /// </summary>
-    private async Task DrainAsync()
-    {
-        bool isCancelling = false;
-        while (true)
-        {
-            AsyncStateTracker.Token seen = changed.CurrentState;
-            work.Collect(replay);
-            if (!work.IsActive)
-            {
-                return;
-            }
-
-            if (!isCancelling && (held.IsStopped || StepFailures.FailureIn(replay.Thrown) is not null))
-            {
-                isCancelling = true;
-                held.Cancel(held.Worker.Options.DrainTimeout);
-                await stopNow.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-                // The next claim stops the children again, so we can ignore an error here.
-                Task children = held.IsStopped
-                    ? held.Worker.Queue.StopChildrenAsync(held.Id, held.Newest, held.Token)
-                    : Task.CompletedTask;
-                await held.Store.DroppedErrors.AwaitAsync(children, "stop the children of a job").ConfigureAwait(false);
-            }
-
-            await idle.UntilAsync(seen, null, default).ConfigureAwait(false);
         }
     }
 }

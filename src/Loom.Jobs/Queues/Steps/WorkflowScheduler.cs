@@ -13,41 +13,53 @@ namespace Loom.Jobs;
 /// <para>A continuation that is posted from outside shows that the workflow has awaited something other than its job.
 /// It never runs, and the job is parked.</para>
 /// </remarks>
-/// <param name="failures">
-/// Is told of each exception that the workflow's code throws, and of each of its async methods that fails.
-/// </param>
 /// <param name="stop">Called with the exception for a bug that the workflow has.</param>
-internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception> stop)
+internal sealed class WorkflowScheduler(Action<Exception> stop)
 {
     [ThreadStatic]
     private static WorkflowScheduler? running;
 
-    // This is set in the async method in which the cancel was thrown, and flows into the methods that it calls.
-    private static readonly AsyncLocal<WorkflowScheduler?> CancelSeenIn = new();
-
     private readonly Queue<(SendOrPostCallback Callback, object? State)> posted = [];
-
-    // First-chance exceptions are the only way in which .NET tells that code has awaited a failed task, or has hit a
-    // bug inside a try block.
-    static WorkflowScheduler() =>
-        AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) => running?.NoteThrown(thrown.Exception);
+    private readonly List<(Func<bool> Holds, TaskCompletionSource Waiter)> idleWaits = [];
 
     /// <summary>Whether the calling code is the workflow's, and is being run by this scheduler.</summary>
     public bool IsCurrent => running == this;
 
-    /// <summary>Whether the calling branch of the workflow has received the cancel, and so is cleaning up.</summary>
-    public bool HasCallerSeenCancel => CancelSeenIn.Value == this;
+    /// <summary>
+    /// Clears this thread's context before a task of the workflow is completed. .NET then continues an await with
+    /// <c>ConfigureAwait(false)</c> on this thread too, and not on the thread pool.
+    /// </summary>
+    public static void LeaveContext() => SynchronizationContext.SetSynchronizationContext(null);
 
-    /// <summary>Starts the workflow, and returns when it has ended or awaits.</summary>
-    public void Start(Action start)
+    /// <summary>Makes the awaits that follow on this thread continue through this scheduler's queue.</summary>
+    /// <remarks>
+    /// .NET may resume a method inline if it has awaited under the current context. With a new context each time it
+    /// never does, so the order of the branches does not depend on that choice.
+    /// </remarks>
+    public void EnterContext() => SynchronizationContext.SetSynchronizationContext(new Context(this));
+
+    /// <summary>Queues <paramref name="end"/>, which completes a task of the workflow.</summary>
+    public void Complete(Action end) =>
+        Post(
+            static state =>
+            {
+                LeaveContext();
+                ((Action)state!)();
+            },
+            end
+        );
+
+    /// <summary>Returns a task that ends when no other code of the workflow can run, and the condition holds.</summary>
+    public Task WhenIdleAnd(Func<bool> holds)
     {
-        posted.Enqueue((_ => start(), null));
-        Resume(static () => { });
+        TaskCompletionSource waiter = new();
+        idleWaits.Add((holds, waiter));
+        return waiter.Task;
     }
 
     /// <summary>
-    /// Calls <paramref name="end"/>, which completes a task of the workflow, and returns when all code that follows
-    /// from that has run.
+    /// Calls <paramref name="end"/>, which starts the workflow or completes one of its tasks, and returns when all code
+    /// that follows from that has run.
     /// </summary>
     public void Resume(Action end)
     {
@@ -55,13 +67,16 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
         running = this;
         try
         {
-            // With no current context, .NET also continues an await with ConfigureAwait(false) on this thread.
-            SynchronizationContext.SetSynchronizationContext(null);
+            LeaveContext();
             end();
-            while (posted.TryDequeue(out (SendOrPostCallback Callback, object? State) next))
+            do
             {
-                Run(next.Callback, next.State);
-            }
+                while (posted.TryDequeue(out (SendOrPostCallback Callback, object? State) next))
+                {
+                    EnterContext();
+                    next.Callback(next.State);
+                }
+            } while (TryEndIdleWait());
         }
         finally
         {
@@ -70,24 +85,16 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
         }
     }
 
-    private void Run(SendOrPostCallback callback, object? state)
+    private bool TryEndIdleWait()
     {
-        // .NET resumes a caller inline if it has awaited under the current context. With a new context each time, every
-        // async method is resumed through this method, where we can watch it.
-        SynchronizationContext.SetSynchronizationContext(new Context(this));
-        if (TaskWaiters.TaskOf(state) is not { } method)
+        int index = idleWaits.FindIndex(static wait => wait.Holds());
+        if (index >= 0)
         {
-            callback(state);
-            return;
+            Complete(idleWaits[index].Waiter.SetResult);
+            idleWaits.RemoveAt(index);
         }
 
-        bool wasAwaited = TaskWaiters.WasEverAwaited(method);
-        failures.WatchRacesOf(method);
-        callback(state);
-        if (method.IsFaulted)
-        {
-            failures.AddMethod(method, wasAwaited);
-        }
+        return index >= 0;
     }
 
     private void Post(SendOrPostCallback callback, object? state)
@@ -99,22 +106,6 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
         else
         {
             stop(WorkflowFaults.ForeignAwait());
-        }
-    }
-
-    private void NoteThrown(Exception exception)
-    {
-        failures.NoteThrown();
-        if (exception is JobCanceledException)
-        {
-            CancelSeenIn.Value = this;
-        }
-
-        // No code throws these on purpose. We stop at once, because a catch block for all exceptions would otherwise
-        // refund an order because of a bug.
-        if (exception is NullReferenceException or IndexOutOfRangeException or InvalidCastException)
-        {
-            stop(exception);
         }
     }
 

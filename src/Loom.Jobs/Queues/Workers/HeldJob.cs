@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using System.Security.Cryptography;
 using Loom.Store.Locks;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -137,6 +136,9 @@ internal sealed class HeldJob : IAsyncDisposable
     /// </summary>
     public Action? Progressed { get; set; }
 
+    /// <summary>The worker's count of running jobs, or null if this job may not give up its place there for a wait.</summary>
+    public WorkerLoad? Load { get; set; }
+
     // Whether this claim may have written to the journal, or saved a progress. Each flag is set before the write,
     // because its response may be lost.
     public bool WroteSteps { get; set; }
@@ -156,11 +158,9 @@ internal sealed class HeldJob : IAsyncDisposable
 
     /// <summary>
     /// The keys that a child of this job gets as its <see cref="JobRecord.StopKeys"/>, so that it does not start while
-    /// this job or an ancestor is being stopped. It is null if this job is already stopped, because a child that cleans
-    /// up must be able to run.
+    /// this job or an ancestor is being stopped. A child in a clean-up gets none.
     /// </summary>
-    public string? StopKeysOfChildren =>
-        Record.EndsAs is null ? $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n') : null;
+    public string StopKeysOfChildren => $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n');
 
     /// <summary>
     /// A reader of the job's queue that is fresh enough to see this worker's claim on the job, and each change of the
@@ -168,14 +168,7 @@ internal sealed class HeldJob : IAsyncDisposable
     /// </summary>
     public JobReads Reads => new(JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(ChangedAt))), Keys);
 
-    /// <summary>
-    /// Returns a hash of the job's identity and <paramref name="part"/>. It is the same in each attempt and replay,
-    /// also after a restore from a backup, and changes when the job restarts from the top.
-    /// </summary>
-    public byte[] HashOf(string part) =>
-        SHA256.HashData(KeyText.Bytes($"{Record.Nonce} {Record.Restarts} {Id}\t{part}"));
-
-    public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(HashOf(part), 0, 16);
+    public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(Record.HashOf(Id, part), 0, 16);
 
     /// <summary>
     /// Updates this worker's copy of the job it holds to the state at a revision. If the job was stopped or the claim
@@ -201,11 +194,10 @@ internal sealed class HeldJob : IAsyncDisposable
             stored = job;
             changedAt = revision;
 
-            // A workflow gets time to drain, because some of its steps must finish. WorkflowRun cancels the other steps
-            // sooner.
-            if (stops)
+            // A workflow cancels its steps one by one, because those of a clean-up must finish.
+            if (stops && Changed is null)
             {
-                Cancel(Changed is null ? TimeSpan.Zero : Worker.Options.DrainTimeout);
+                Cancel(TimeSpan.Zero);
             }
         }
 

@@ -40,6 +40,8 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         return sleep.Until ?? DateTimeOffset.MaxValue;
     }
 
+    public bool HasChangedSince(AsyncStateTracker.Token seen) => !seen.Equals(changes.CurrentState);
+
     /// <summary>
     /// Waits until the worker's loop is told of a change that is newer than <paramref name="seen"/>, or until the date
     /// <paramref name="until"/> if there is one. It may return earlier.

@@ -91,6 +91,7 @@ internal sealed class JobRunner(
     {
         bool isAlone = job.Record.RunsAlone;
         bool isEnding = false;
+        job.Load = isAlone ? null : load;
         job.Progressed = isAlone ? StopRunningAlone : null;
         await GuardAsync(new JobAttempt(job, stages).RunAsync(handler, Returned), ending).ConfigureAwait(false);
         if (isEnding)

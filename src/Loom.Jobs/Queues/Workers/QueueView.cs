@@ -45,6 +45,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
 
     public bool IsLimited => Volatile.Read(ref mirror).Control.IsLimited;
 
+    public bool IsPaused => Volatile.Read(ref mirror).Control.IsPaused;
+
     /// <summary>
     /// The revision and the number of keys of the worker's copy of the queue in memory. A test's clock compares them
     /// with the store, to see whether the worker has caught up.

@@ -99,7 +99,8 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public static RunEnd Completed(ReadOnlyMemory<byte> result, bool hasUndo, TimeSpan kept) => new(Done, (job, now) =>
         {
             // If a child has continued as new, its parent needs the last payload to replay the child for an undo.
-            bool keepsPayload = job is { ParentData: not null, Restarts: > 0 };
+            // And a test needs the payload to replay a journal.
+            bool keepsPayload = job is { ParentData: not null, Restarts: > 0 } or { HasSteps: true };
             return job with
             {
                 State = JobState.Done,
@@ -138,6 +139,13 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     /// </summary>
     public static RunEnd Parked(string error) =>
         new("parked", (job, _) => job.GivenBack() with { Unread = JobRecord.Cut(error) });
+
+    /// <summary>
+    /// Returns the outcome that marks a job as dead, and keeps it until a person retries or skips its failed undo or
+    /// clean-up.
+    /// </summary>
+    public static RunEnd UndoFailed(string error) =>
+        new("dead", (job, now) => job.UndoFailed(error, now) with { HasUndo = true });
 
     /// <summary>
     /// Returns the outcome of a job's run that marks the job as dead and undoes nothing, so that a retry can continue

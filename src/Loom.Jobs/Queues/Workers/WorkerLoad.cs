@@ -18,6 +18,7 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
     private readonly Lock gate = new();
     private int running;
     private int ending;
+    private int waiting;
 
     public bool IsIdle
     {
@@ -25,7 +26,7 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
         {
             lock (gate)
             {
-                return running + ending == 0;
+                return running + ending + waiting == 0;
             }
         }
     }
@@ -53,6 +54,37 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
     public void BeginEnding() => Add(-1, 1);
 
     public void LeaveEnded() => Add(0, -1);
+
+    /// <summary>
+    /// Frees the place of a workflow that keeps its claim through a short wait. Returns false if as many are waiting as
+    /// the worker has places. Otherwise call <see cref="EndWaiting"/> afterwards.
+    /// </summary>
+    public bool TryBeginWaiting()
+    {
+        lock (gate)
+        {
+            if (waiting == capacity)
+            {
+                return false;
+            }
+
+            waiting++;
+        }
+
+        Leave(wasAlone: false);
+        return true;
+    }
+
+    /// <summary>Counts a waiting workflow as running again. Returns false if it has no place, and must leave at once.</summary>
+    public bool EndWaiting()
+    {
+        lock (gate)
+        {
+            waiting--;
+            running++;
+            return Free >= 0;
+        }
+    }
 
     private void Add(int toRunning, int toEnding)
     {
