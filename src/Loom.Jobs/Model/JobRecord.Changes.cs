@@ -290,7 +290,8 @@ internal sealed partial record JobRecord
         {
             State = JobState.Waiting,
             Round = Round + 1,
-            Revival = Round + 1,
+            // The retry of a clean-up must not also retry the failure that it cleans up after.
+            Revival = UndoError is null ? Round + 1 : Revival,
             Attempts = 0,
             Turn = 0,
             Suspects = null,

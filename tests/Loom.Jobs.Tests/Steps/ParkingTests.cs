@@ -100,19 +100,6 @@ public sealed class ParkingTests
     }
 
     [Test]
-    public async Task A_failed_step_that_the_workflow_has_not_awaited_fails_the_job()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = job =>
-        {
-            _ = queue.Fail(job, "mail");
-            return queue.Step(job, "charge");
-        };
-
-        Assert.That((await queue.BeginAsync()) is { State: JobState.Dead, IsUndone: true });
-    }
-
-    [Test]
     public async Task The_failures_of_a_step_show_on_its_job()
     {
         await using StepQueue queue = new(job =>

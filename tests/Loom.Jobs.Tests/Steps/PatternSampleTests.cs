@@ -109,19 +109,21 @@ internal sealed class PatternSampleTests
         public async Task RunAsync(Transfer transfer, WorkflowContext job)
         {
             // sample: saga
-            await job.StepAsync("withdraw", ct =>
-                bank.BookAsync(transfer.From, -transfer.Amount, job.IdempotencyKey, ct)
+            await job.StepAsync("withdraw", transfer, (t, ct) =>
+                bank.BookAsync(t.From, -t.Amount, job.IdempotencyKey, ct)
             );
             try
             {
-                await job.StepAsync("deposit", ct =>
-                    bank.BookAsync(transfer.To, transfer.Amount, job.IdempotencyKey, ct)
+                await job.StepAsync("deposit", transfer, (t, ct) =>
+                    bank.BookAsync(t.To, t.Amount, job.IdempotencyKey, ct)
                 );
             }
             catch (Exception e) when (e is StepFailedException or JobCanceledException)
             {
-                await job.StepAsync("refund", ct =>
-                    bank.BookAsync(transfer.From, transfer.Amount, job.IdempotencyKey, ct)
+                await job.CleanUpAsync("refund", () =>
+                    job.StepAsync("refund", transfer, (t, ct) =>
+                        bank.BookAsync(t.From, t.Amount, job.IdempotencyKey, ct)
+                    )
                 );
                 throw;
             }
@@ -170,7 +172,7 @@ internal sealed class PatternSampleTests
             }
             catch (StepFailedException)
             {
-                await job.StepAsync("send", ct => mail.SendAsync(digest.User, comments, ct));
+                await job.StepAsync("send", comments, (all, ct) => mail.SendAsync(digest.User, all, ct));
             }
         }
         // end

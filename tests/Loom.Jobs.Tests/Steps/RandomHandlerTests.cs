@@ -221,8 +221,7 @@ public sealed class RandomHandlerTests
                     return await job.StepAsync(
                         part.Name,
                         _ => WorkAsync(job, part, "did"),
-                        part.IsSpecial ? (result, _) => WorkAsync(job, parts[result[..^1]], "undid") : null,
-                        new() { MaxAttempts = part.Kind == "fails" ? 1 : 5 }
+                        part.IsSpecial ? (result, _) => WorkAsync(job, parts[result[..^1]], "undid") : null
                     );
             }
         }
@@ -242,7 +241,7 @@ public sealed class RandomHandlerTests
             job.CommitWithStep(t => t.Put(key, 1));
             return
                 step.Kind == "fails" || (step.Kind == "flaky" && tries.AddOrUpdate(key, 1, (_, count) => count + 1) < 3)
-                ? throw new IOException(key)
+                ? throw (step.Kind == "fails" ? new JobFailedException(key) : new IOException(key))
                 : Task.FromResult(step.Name + ";");
         }
     }

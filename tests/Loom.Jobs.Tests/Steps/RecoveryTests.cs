@@ -123,30 +123,6 @@ public sealed class RecoveryTests
     }
 
     [Test]
-    public async Task A_refund_that_fails_is_named_as_still_to_do()
-    {
-        await using StepQueue queue = new();
-        queue.Broken.UnionWith(["deposit", "refund"]);
-        queue["main"] = async job =>
-        {
-            try
-            {
-                await queue.Fragile(job, "deposit");
-            }
-            catch (StepFailedException)
-            {
-                await queue.Fragile(job, "refund");
-                throw;
-            }
-        };
-
-        Assert.That(
-            (await queue.BeginAsync()).Error,
-            Does.StartWith("If the step 'refund' was to clean up after the failed step 'deposit'")
-        );
-    }
-
-    [Test]
     public async Task A_step_whose_own_writes_fail_is_undone_with_its_result()
     {
         await using StepQueue queue = new();
@@ -231,32 +207,6 @@ public sealed class RecoveryTests
             Is.EqualTo((JobState.Waiting, "database"))
         );
         Assert.That((await queue.RunAsync(FromDays(2))).State, Is.EqualTo(JobState.Dead));
-    }
-
-    [Test]
-    public async Task A_null_reference_runs_no_step_of_a_catch_for_all_exceptions()
-    {
-        await using StepQueue queue = new();
-        string? address = null;
-        queue["main"] = async job =>
-        {
-            try
-            {
-                await queue.Step(job, "charge");
-                await queue.Step(job, "ship to " + address!.Trim());
-            }
-            catch (Exception)
-            {
-                await queue.Step(job, "refund");
-                throw;
-            }
-        };
-        Assert.That((await queue.BeginAsync()).Error, Does.Contain(nameof(NullReferenceException)));
-
-        address = "ann";
-        queue.Start();
-
-        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "charge, ship to ann")));
     }
 
     [Test]

@@ -23,7 +23,9 @@ public sealed class ReplayTests
             Task slow = job.StepAsync("a slow one", _ => decided.Task);
             Task fast = job.StepAsync("fast", _ => Task.CompletedTask);
             Task signal = job.WaitForSignalAsync<Approval>(FromDays(9));
-            await queue.Note(await Task.WhenAny(signal, slow, fast) == fast ? "fast" : "other");
+            await queue.Note(
+                (await job.RaceAsync("r", () => signal, () => slow, () => fast)).Index == 2 ? "fast" : "other"
+            );
             decided.TrySetResult();
             await job.DelayAsync("pause", FromDays(1));
         };

@@ -69,14 +69,16 @@ public sealed class SignalTests
         await using StepQueue queue = new();
         queue["main"] = async job =>
         {
-            Task<Approval> approval = job.WaitForSignalAsync<Approval>(FromDays(30));
-            for (int i = 0; await Task.WhenAny(approval, job.DelayAsync($"day/{i}", FromDays(1))) != approval; i++)
+            Task<Approval>? kept = keepsTheWait ? job.WaitForSignalAsync<Approval>(FromDays(30)) : null;
+            async Task AskAsync() => job.SetResult((await (kept ?? job.WaitForSignalAsync<Approval>(FromDays(30)))).By);
+            for (
+                int i = 0;
+                (await job.RaceAsync("ask", AskAsync, () => job.DelayAsync($"day/{i}", FromDays(1)))).Index == 1;
+                i++
+            )
             {
                 await job.DelayAsync($"reminder/{i}", FromHours(2));
-                approval = keepsTheWait ? approval : job.WaitForSignalAsync<Approval>(FromDays(30));
             }
-
-            job.SetResult((await approval).By);
         };
 
         await queue.BeginAsync(advance: FromHours(25));
@@ -94,13 +96,12 @@ public sealed class SignalTests
         await using StepQueue queue = new();
         queue["main"] = async job =>
         {
-            Task<Purchase> purchase = job.WaitForSignalAsync<Purchase>(FromDays(1));
-            Task<Withdrawal> withdrawal = job.WaitForSignalAsync<Withdrawal>(FromDays(1));
-            string what =
-                await Task.WhenAny(purchase, withdrawal) == purchase
-                    ? $"{(await purchase).Amount}"
-                    : (await withdrawal).By;
-            await job.StepAsync("note", _ => queue.Note(what));
+            RaceWinner<string> what = await job.RaceAsync(
+                "next",
+                async () => $"{(await job.WaitForSignalAsync<Purchase>(FromDays(1))).Amount}",
+                async () => (await job.WaitForSignalAsync<Withdrawal>(FromDays(1))).By
+            );
+            await job.StepAsync("note", _ => queue.Note(what.Value));
             await job.ContinueAsNewAsync(new string('x', payloadBytes));
         };
         await queue.EnqueueAsync();

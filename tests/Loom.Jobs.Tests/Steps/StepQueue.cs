@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Loom.TestNodes;
 using Loom.TestSupport;
+using NUnit.Framework;
 
 namespace Loom.Jobs.Tests.Steps;
 
@@ -40,6 +41,8 @@ internal sealed class StepQueue : IAsyncDisposable
 
     /// <summary>The version that all workflows have from now on.</summary>
     public int Version { get; set; } = 1;
+
+    public TimeSpan DoneRetention { get; init; } = new JobWorkerOptions().DoneRetention;
 
     public HashSet<string> Broken { get; } = [];
 
@@ -81,11 +84,30 @@ internal sealed class StepQueue : IAsyncDisposable
     public Task Fragile(WorkflowContext job, string name, bool hasUndo = false) =>
         job.StepAsync(name, _ => Try(name), hasUndo ? _ => Try("undo " + name) : null, new() { MaxAttempts = 1 });
 
+    /// <summary>A clean-up with one <see cref="Fragile"/> step.</summary>
+    public Task CleanUp(WorkflowContext job, string name) => job.CleanUpAsync(name, () => Fragile(job, name));
+
+    /// <summary>Runs the job for this time, and checks its state and all notes so far.</summary>
+    public async Task<JobInfo> ExpectAsync(JobState state, string allNotes, TimeSpan advance = default)
+    {
+        JobInfo info = await RunAsync(advance);
+        Assert.That((info.State, Notes), Is.EqualTo((state, allNotes)), info.Error);
+        return info;
+    }
+
+    /// <summary>Lets no worker look at the job while something happens.</summary>
+    public async Task WhilePausedAsync(Func<Task> events)
+    {
+        await Jobs.PauseAsync();
+        await events();
+        await Jobs.ResumeAsync();
+    }
+
     private Task Try(string note) => Broken.Contains(note) ? throw new IOException(note + " is broken") : Note(note);
 
     public Worker Start(Action<JobWorkerOptions>? configure = null, string queue = "q")
     {
-        JobWorkerOptions options = new();
+        JobWorkerOptions options = new() { DoneRetention = DoneRetention };
         configure?.Invoke(options);
         SuiteProcess process = Test.StartProcess();
         CancellationTokenSource stop = new();

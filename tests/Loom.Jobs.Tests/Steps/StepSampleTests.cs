@@ -59,14 +59,15 @@ internal sealed class StepSampleTests
             await queue.Step(job, "charge");
 
             // sample: race
-            Task<Approval> approval = job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3));
-            Task withdrawal = job.WaitForSignalAsync<Withdrawal>(Timeout.InfiniteTimeSpan);
-            if (await Task.WhenAny(approval, withdrawal) == withdrawal)
+            RaceWinner winner = await job.RaceAsync(
+                "decision",
+                () => job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3)),
+                () => job.WaitForSignalAsync<Withdrawal>(Timeout.InfiniteTimeSpan)
+            );
+            if (winner.Index == 1)
             {
                 throw new JobCanceledException("The customer has withdrawn the order.");
             }
-
-            job.SetResult((await approval).By);
             // end
         };
         Assert.That((await queue.BeginAsync()).WaitDescription, Is.EqualTo("signal 'approve#1', signal 'withdraw#1'"));
@@ -82,6 +83,32 @@ internal sealed class StepSampleTests
 
         Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(end));
         Assert.That(queue.Notes, Is.EqualTo(end == JobState.Done ? "charge" : "charge, undo charge"));
+    }
+
+    [Test]
+    public async Task Two_approvals_are_needed([Values("ann", "bob")] string second)
+    {
+        await using StepQueue queue = new(async job =>
+        {
+            // sample: handler
+            HashSet<string> approvers = [];
+            job.OnSignal<Approval>(approval => approvers.Add(approval.By));
+            if (!await job.WaitUntilAsync("two approvals", () => approvers.Count >= 2, TimeSpan.FromDays(3)))
+            {
+                throw new JobFailedException("The order was not approved.");
+            }
+            // end
+        });
+        await queue.BeginAsync();
+
+        await queue.Jobs.SignalAsync(StepQueue.Id, new Approval("ann"));
+        await queue.Jobs.SignalAsync(StepQueue.Id, new Approval(second));
+
+        await queue.ExpectAsync(
+            second == "bob" ? JobState.Done : JobState.Dead,
+            "",
+            TimeSpan.FromDays(second == "bob" ? 0 : 3)
+        );
     }
 
     [Test]
@@ -138,9 +165,11 @@ internal sealed class StepSampleTests
         // sample: steps
         public async Task RunAsync(CreateCluster order, WorkflowContext job)
         {
-            string subnet = await job.StepAsync("network", ct => cloud.AddAsync(order.Id, ct), undo: cloud.DeleteAsync);
-            await Task.WhenAll(
-                order.Nodes.Select(node => job.CallChildAsync($"vm/{node}", new CreateVm(node, subnet)))
+            string subnet = await job.StepAsync("network", order.Id, cloud.AddAsync, undo: (_, made, ct) =>
+                cloud.DeleteAsync(made, ct)
+            );
+            await job.FanOutAsync("machines", order.Nodes, node =>
+                job.CallChildAsync($"vm/{node}", new CreateVm(node, subnet))
             );
             Approval approval = await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3));
             job.CommitWithCompletion(t => t.Put($"clusters/{order.Id}", new Cluster(subnet, approval.By)));
@@ -155,15 +184,16 @@ internal sealed class StepSampleTests
             // sample: commit
             await job.StepAsync(
                 "create",
-                async ct =>
+                vm,
+                async (input, ct) =>
                 {
-                    await cloud.AddVmAsync(vm.Node, job.IdempotencyKey, ct);
-                    job.CommitWithStep(t => t.Put($"machines/{vm.Node}", vm));
+                    await cloud.AddVmAsync(input.Node, job.IdempotencyKey, ct);
+                    job.CommitWithStep(t => t.Put($"machines/{input.Node}", input));
                 },
-                undo: async ct =>
+                undo: async (input, ct) =>
                 {
-                    await cloud.DeleteAsync(vm.Node, ct);
-                    job.CommitWithStep(t => t.Delete($"machines/{vm.Node}"));
+                    await cloud.DeleteAsync(input.Node, ct);
+                    job.CommitWithStep(t => t.Delete($"machines/{input.Node}"));
                 },
                 new StepOptions { MaxAttempts = 5, Timeout = TimeSpan.FromMinutes(10) }
             );

@@ -100,13 +100,13 @@ public sealed class StopTests
             }
             catch
             {
-                await job.DelayAsync("pause", FromHours(1));
-                await queue.Step(job, "refund", hasUndo: false);
+                await job.CleanUpAsync("c", () => job.DelayAsync("pause", FromHours(1)));
+                await queue.CleanUp(job, "refund");
                 throw;
             }
             finally
             {
-                await job.CallChildAsync("tell", 1, Of("child"));
+                await job.CleanUpAsync("c", () => job.CallChildAsync("tell", 1, Of("child")));
             }
         };
         await queue.BeginAsync(new() { Deadline = queue.Test.Time.GetUtcNow().AddDays(1) });
@@ -156,7 +156,9 @@ public sealed class StopTests
             }
             finally
             {
-                await (isBroken ? queue.Fail(job, "clean") : queue.Step(job, "clean", hasUndo: false));
+                await job.CleanUpAsync("c", () =>
+                    isBroken ? queue.Fail(job, "clean") : queue.Step(job, "clean", hasUndo: false)
+                );
             }
         };
         await queue.BeginAsync();
@@ -259,7 +261,9 @@ public sealed class StopTests
             }
             finally
             {
-                await job.CallChildAsync("report", 1, Of("report"), queue: "without workers");
+                await job.CleanUpAsync("c", () =>
+                    job.CallChildAsync("report", 1, Of("report"), queue: "without workers")
+                );
             }
         };
         queue["main"] = async job =>

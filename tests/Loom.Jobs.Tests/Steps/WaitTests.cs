@@ -31,35 +31,6 @@ public sealed class WaitTests
     }
 
     [Test]
-    public async Task A_handler_that_takes_a_timeout_for_its_signal_is_stopped_until_it_awaits_the_winner(
-        [Values] bool returns
-    )
-    {
-        await using StepQueue queue = new();
-        bool isMended = false;
-        queue["main"] = async job =>
-        {
-            await queue.Step(job, "charge");
-            await CatchAsync(job.WaitForSignalAsync<Purchase>(Zero));
-            Task winner = await Task.WhenAny(
-                job.WaitForSignalAsync<Approval>(FromDays(1)),
-                job.WaitForSignalAsync<Withdrawal>(FromDays(1))
-            );
-            await (isMended ? winner : Task.CompletedTask);
-            await (returns ? Task.CompletedTask : queue.Step(job, "ship"));
-        };
-
-        JobInfo stopped = await queue.BeginAsync(advance: FromDays(1));
-        Assert.That((stopped.IsParked, queue.Notes), Is.EqualTo((true, "charge")));
-        Assert.That(stopped.Error, Does.Contain("Await the winner"));
-        Assert.That(await queue.Jobs.PurgeAsync(JobState.Waiting), Is.Zero, "it owes an undo");
-
-        isMended = true;
-        await queue.Jobs.RetryAsync(Id);
-        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "charge, undo charge")));
-    }
-
-    [Test]
     public async Task A_handler_goes_on_after_it_has_caught_the_first_of_two_timeouts()
     {
         await using StepQueue queue = new();
@@ -78,7 +49,11 @@ public sealed class WaitTests
         await using StepQueue queue = new();
         queue["main"] = async job =>
         {
-            await Task.WhenAny(job.WaitForSignalAsync<Approval>(FromDays(2)), job.DelayAsync("usual", FromDays(1)));
+            await job.RaceAsync(
+                "r",
+                () => job.WaitForSignalAsync<Approval>(FromDays(2)),
+                () => job.DelayAsync("usual", FromDays(1))
+            );
             await job.DelayAsync("pause", FromDays(2));
             await queue.Step(job, "ship");
         };

@@ -40,6 +40,14 @@ internal sealed class WalkthroughSampleTests
         await test.RunJobsAsync();
         Console.AssertPageShows(Page, "checkout-signal");
         Assert.That((await jobs.GetAsync("order-7"))!.Info.State, Is.EqualTo(JobState.Done));
+
+        IShop shop = new Partner();
+
+        // sample: verify
+        string? journal = await jobs.ExportJournalAsync("order-7");
+        await WorkflowReplay.VerifyAsync(journal!, new Checkout(shop));
+        // end
+        Console.AssertPageShows(Page, "verify");
     }
 
     [Test]
@@ -90,13 +98,15 @@ internal sealed class WalkthroughSampleTests
         {
             Console.WriteLine("workflow: first line");
 
-            string payment = await job.StepAsync("charge", ct => shop.ChargeAsync(order.Price, job.IdempotencyKey, ct));
+            string payment = await job.StepAsync("charge", order.Price, (price, ct) =>
+                shop.ChargeAsync(price, job.IdempotencyKey, ct)
+            );
             Console.WriteLine($"workflow: charge returned {payment}");
 
             Approval approval = await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3));
             Console.WriteLine($"workflow: approved by {approval.By}");
 
-            await job.StepAsync("ship", ct => shop.ShipAsync(order.Item, job.IdempotencyKey, ct));
+            await job.StepAsync("ship", order.Item, (item, ct) => shop.ShipAsync(item, job.IdempotencyKey, ct));
         }
     }
 
@@ -144,9 +154,10 @@ internal sealed class WalkthroughSampleTests
             foreach (string part in parts)
             {
                 await job.StepAsync(
+                    $"book {part}",
                     part,
-                    ct => agency.BookAsync(part, job.Id, ct),
-                    undo: ct => agency.CancelIfBookedAsync(part, job.Id, ct)
+                    (what, ct) => agency.BookAsync(what, job.Id, ct),
+                    undo: (what, ct) => agency.CancelIfBookedAsync(what, job.Id, ct)
                 );
             }
         }

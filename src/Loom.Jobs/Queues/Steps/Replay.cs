@@ -222,7 +222,7 @@ internal sealed partial class Replay
     /// the job has withdrawn does not count.
     /// </summary>
     public bool IsEnd(StepRecord entry) =>
-        entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Record.Revival);
+        entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Record.Round);
 
     /// <summary>
     /// Notes that this version no longer makes the call with this name, so that its entry in the journal is not an

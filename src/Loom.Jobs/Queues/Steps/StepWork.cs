@@ -164,9 +164,10 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         {
             // A child that has failed, or was stopped with an ancestor, is enqueued again only after a retry of this
             // job.
+            int roundOfRetry = call.OutlastsCancel ? held.Record.Round : held.Record.Revival;
             if (
                 stored is null or { State: JobState.Cancelled }
-                || (stored.State != JobState.Waiting && stored.Round < held.Record.Revival)
+                || (stored.State != JobState.Waiting && stored.Round < roundOfRetry)
             )
             {
                 BeginChild(call, EntryToContinue(replay, call, now), stored);

@@ -77,7 +77,7 @@ internal sealed partial class WorkflowRun
     /// </summary>
     private async Task<State> ReportProblemAsync()
     {
-        if (replay.Open.Bookkeeping.Exists(call => TryTakeBack(call.FailedEntry)))
+        if (replay.Open.Bookkeeping.Exists(call => TryTakeBack(call.FailedEntry, Record.Round)))
         {
             return State.Retrying;
         }
@@ -95,11 +95,11 @@ internal sealed partial class WorkflowRun
     }
 
     /// <summary>Chooses a failure for the state Retrying, if a caller has retried the job since it was recorded.</summary>
-    private bool TryTakeBack(StepRecord? failed)
+    private bool TryTakeBack(StepRecord? failed, int roundOfRetry)
     {
         retried = failed;
         return failed is { Undo: not JobUndoState.Failed }
-            && failed.Round < Record.Revival
+            && failed.Round < roundOfRetry
             && triedFailures.Add(failed.Key);
     }
 
@@ -136,7 +136,9 @@ internal sealed partial class WorkflowRun
 
         if (IsStopping || replay is { Thrown: null, CancelledAt: null })
         {
-            // The failure is that of a clean-up, and is reported again.
+            StepCall cleanUp = replay.Open.Bookkeeping.Find(call => call.FailedEntry == retried)!;
+            cleanUp.Problem =
+                $"The clean-up '{cleanUp.Name}' has failed, and cannot be retried, because it has made further calls after the failed {retried!.Subject}. Clean up by hand, and skip it. {retried.Error}";
             return State.Running;
         }
 
@@ -152,7 +154,10 @@ internal sealed partial class WorkflowRun
         {
             // No recorded call depends on a failure that came after the last call. So those steps get their attempts
             // again too.
-            StepOrder lastCall = all.Where(entry => !entry.IsBookkeeping).Max(entry => entry.After);
+            StepOrder lastCall = all.Where(entry =>
+                    !entry.IsBookkeeping || entry is { Kind: JobStepKind.CleanUp, HasEnded: true }
+                )
+                .Max(entry => entry.After);
             IEnumerable<StepRecord> later = all.Where(entry =>
                 entry.State == JobState.Dead
                 && entry.Order.CompareTo(lastCall) > 0

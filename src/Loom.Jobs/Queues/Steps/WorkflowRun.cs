@@ -292,7 +292,7 @@ internal sealed partial class WorkflowRun
             );
         }
 
-        if (TryTakeBack(replay.EntryOf(thrown)))
+        if (TryTakeBack(replay.EntryOf(thrown), Record.Revival))
         {
             return State.Retrying;
         }

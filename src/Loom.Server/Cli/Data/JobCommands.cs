@@ -20,6 +20,7 @@ internal static partial class JobCommands
             Status(common),
             List(common),
             Show(common),
+            Export(common),
             Change(
                 common,
                 new(
@@ -108,6 +109,17 @@ internal static partial class JobCommands
                     session.Data,
                     await RequireAsync(session, queue, id!),
                     await queue.ListStepsAsync(id!, session.CancellationToken)
+                )
+        );
+
+    private static Command Export(CommandLineOptions common) =>
+        OnJob(
+            common,
+            new("export", "Print the journal of a workflow as JSON, so that a test can replay it against new code"),
+            writes: false,
+            async (_, session, queue, id) =>
+                session.Data.Line(
+                    await queue.ExportJournalAsync(id!, session.CancellationToken) ?? throw NoSuchJob(queue, id!)
                 )
         );
 
@@ -286,8 +298,10 @@ internal static partial class JobCommands
         new("queue") { Arity = ArgumentArity.ZeroOrOne, Description = "only this queue" };
 
     private static async Task<JobDetails> RequireAsync(CommandSession session, JobQueue queue, string id) =>
-        await queue.GetAsync(id, session.CancellationToken)
-        ?? throw new CommandException(
+        await queue.GetAsync(id, session.CancellationToken) ?? throw NoSuchJob(queue, id);
+
+    private static CommandException NoSuchJob(JobQueue queue, string id) =>
+        new(
             ExitCode.NotFound,
             $"the queue {queue.Name} has no job {id}",
             "loom jobs list shows the jobs; one that is done is forgotten after an hour by default"

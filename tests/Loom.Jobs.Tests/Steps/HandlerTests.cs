@@ -1,0 +1,163 @@
+using Loom.TestNodes;
+using NUnit.Framework;
+using static System.TimeSpan;
+using static Loom.Jobs.Tests.Steps.StepQueue;
+
+namespace Loom.Jobs.Tests.Steps;
+
+/// <summary>Goal: a handler gets each signal that came in time, and a condition ends when it holds (J11).</summary>
+[OnEachStore]
+[Needs(Need.Memory)]
+public sealed class HandlerTests
+{
+    [Test]
+    public async Task Exactly_the_bids_before_the_close_count_however_late_the_worker_is([Values] bool hasHandler)
+    {
+        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        queue["main"] = async job =>
+        {
+            int sum = 0;
+            DateTimeOffset close = job.UtcNow.AddHours(1);
+            if (hasHandler)
+            {
+                using IDisposable bids = job.OnSignal<Purchase>(bid => sum += bid.Amount);
+                await job.DelayAsync("close", FromHours(1));
+            }
+
+            try
+            {
+                while (!hasHandler)
+                {
+                    sum += (await job.WaitForSignalAsync<Purchase>(close - job.UtcNow)).Amount;
+                    await job.StepAsync($"thank {sum}", _ => Task.CompletedTask);
+                }
+            }
+            catch (StepFailedException) { }
+
+            await job.DelayAsync("pause", FromHours(1));
+            await queue.Step(job, $"{sum}");
+        };
+        await queue.BeginAsync();
+
+        await queue.WhilePausedAsync(async () =>
+        {
+            await queue.Jobs.SignalAsync(Id, new Purchase(1));
+            await queue.Jobs.SignalAsync(Id, new Purchase(2));
+            await queue.Test.AdvanceAsync(FromHours(2));
+            await queue.Jobs.SignalAsync(Id, new Purchase(4));
+        });
+
+        await queue.ExpectAsync(JobState.Done, "3", FromHours(2));
+    }
+
+    [Test]
+    public async Task A_signal_and_the_end_of_a_child_come_in_their_order_however_late_the_worker_is()
+    {
+        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        queue["child"] = _ => Task.CompletedTask;
+        queue["main"] = async job =>
+        {
+            int sum = 0;
+            job.OnSignal<Purchase>(bid => sum += bid.Amount);
+            await job.CallChildAsync("c", 1, Of("child"), "other");
+            await queue.Step(job, $"{sum}");
+            await job.DelayAsync("pause", FromHours(1));
+        };
+        await queue.BeginAsync();
+
+        await queue.WhilePausedAsync(async () =>
+        {
+            await queue.Jobs.SignalAsync(Id, new Purchase(1));
+            await queue.Jobs.SignalAsync(Id, new Purchase(2));
+            queue.Start(queue: "other");
+            await queue.RunAsync();
+            await queue.Jobs.SignalAsync(Id, new Purchase(4));
+        });
+
+        await queue.ExpectAsync(JobState.Done, "3", FromHours(2));
+    }
+
+    [TestCase(2, JobState.Done, "True, close")]
+    [TestCase(1, JobState.Done, "False, close")]
+    [TestCase(0, JobState.Cancelled, "close")]
+    public async Task A_condition_ends_with_its_signal_its_timeout_or_the_cancel(int amount, JobState end, string notes)
+    {
+        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        queue["main"] = async job =>
+        {
+            int sum = 0;
+            job.OnSignal<Purchase>(bid => sum += bid.Amount);
+            try
+            {
+                await queue.Step(job, $"{await job.WaitUntilAsync("enough", () => sum >= 3, FromHours(1))}");
+            }
+            finally
+            {
+                await queue.CleanUp(job, "close");
+            }
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.SignalAsync(Id, new Purchase(1));
+        await queue.ExpectAsync(JobState.Waiting, "");
+        await (amount == 0 ? queue.Jobs.CancelAsync(Id) : queue.Jobs.SignalAsync(Id, new Purchase(amount)));
+
+        await queue.ExpectAsync(end, notes, FromHours(2));
+    }
+
+    [Test]
+    public async Task A_queue_lets_the_workflow_take_a_step_for_each_signal()
+    {
+        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        queue.Test.KillsWorkerAfterEachStep = true;
+        queue["main"] = async job =>
+        {
+            Queue<Purchase> inbox = [];
+            job.OnSignal<Purchase>(inbox.Enqueue);
+            while (await job.WaitUntilAsync("purchase", () => inbox.Count > 0, FromHours(1)))
+            {
+                await queue.Step(job, $"{inbox.Dequeue().Amount}");
+            }
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.SignalAsync(Id, new Purchase(1));
+        await queue.Jobs.SignalAsync(Id, new Purchase(2));
+        await queue.Jobs.SignalAsync(Id, new Purchase(3));
+
+        await queue.ExpectAsync(JobState.Done, "1, 2, 3", FromHours(2));
+    }
+
+    [Test]
+    public async Task A_mistake_with_a_handler_parks_the_job(
+        [Values("FormatException", "cannot await it", "second receiver", "TaskCompletionSource")] string error
+    )
+    {
+        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        queue["main"] = async job =>
+        {
+            job.OnSignal<Approval>(approval =>
+            {
+                _ = error == "FormatException" ? throw new FormatException() : queue.Step(job, approval.By);
+            });
+            await (
+                error switch
+                {
+                    "second receiver" => job.WaitForSignalAsync<Approval>(FromDays(99)),
+                    "TaskCompletionSource" => new TaskCompletionSource().Task,
+                    _ => job.DelayAsync("month", FromDays(30)),
+                }
+            );
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+
+        await queue.ExpectAsync(
+            JobState.Waiting /*PARKED*/
+            ,
+            ""
+        );
+        Assert.That((await queue.InfoAsync()).Error, Does.Contain(error));
+    }
+}
