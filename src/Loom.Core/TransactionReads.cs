@@ -19,7 +19,7 @@ namespace Loom;
 /// <item>Each read sees that one revision, the values that earlier transactions of its group have written, and the
 /// function's own earlier writes.</item>
 /// <item>Each read of the store at that revision is protected by conditions in <see cref="Set"/>. A read that cannot be
-/// protected throws. Only Loom's own corrections of a count read with <see cref="ReadPosition.IsUnprotected"/>.</item>
+/// protected throws. Only Loom's own counts and signals read with <see cref="ReadPosition.IsUnprotected"/>.</item>
 /// <item>A write that must read first takes its position at once. Later reads and the commit wait for it, and fail if
 /// it fails.</item>
 /// </list>

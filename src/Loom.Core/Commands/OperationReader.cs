@@ -47,7 +47,7 @@ internal static class OperationReader
     {
         bool isIndexed = reader.CreatePeekReader().ReadArrayHeader() == 5;
         Expect(ref reader, isIndexed ? 5 : 4, "put");
-        int flags = ReadFlags(ref reader, 15);
+        int flags = ReadFlags(ref reader, 31);
         ReadOnlyMemory<byte> key = ReadBytes(ref reader);
         ReadOnlyMemory<byte> value = ReadBytes(ref reader);
         return new PutOperation(key, value)
@@ -57,6 +57,7 @@ internal static class OperationReader
             KeepValue = (flags & 2) != 0,
             KeepLease = (flags & 4) != 0,
             Adds = (flags & 8) != 0,
+            StampsDate = (flags & 16) != 0,
             RequiredIndexes = isIndexed ? ReadBytes(ref reader) : default,
         };
     }

@@ -11,7 +11,7 @@ namespace Loom.Store.Commands;
 /// <remarks>
 /// <code>
 /// put         = [ flags, key, value, lease ]
-///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
+///               flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds, 16 stamps the date
 ///               An optional fifth field has the required indexes.
 /// delete      = [ flags, start, end ]                               flags: 1 previous pairs
 /// transaction = [ [compare…], [operation…], [operation…] ]
@@ -51,7 +51,11 @@ internal static class OperationWriter
     {
         writer.WriteArrayHeader(put.RequiredIndexes.IsEmpty ? 4 : 5);
         writer.Write(
-            (put.IncludePrevious ? 1 : 0) | (put.KeepValue ? 2 : 0) | (put.KeepLease ? 4 : 0) | (put.Adds ? 8 : 0)
+            (put.IncludePrevious ? 1 : 0)
+                | (put.KeepValue ? 2 : 0)
+                | (put.KeepLease ? 4 : 0)
+                | (put.Adds ? 8 : 0)
+                | (put.StampsDate ? 16 : 0)
         );
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);

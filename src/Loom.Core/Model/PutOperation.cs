@@ -36,6 +36,11 @@ public sealed record PutOperation : Operation
     internal bool Adds { get; init; }
 
     /// <summary>
+    /// Whether the store overwrites the start of the value with the date of the write (<see cref="DateStamp"/>).
+    /// </summary>
+    internal bool StampsDate { get; init; }
+
+    /// <summary>
     /// The ids of the indexes on which the writer of a record relies, as <see cref="PackedParts"/>. The put is refused if
     /// one is not defined, or if it takes a new value in a unique one that is not built. The store keeps all in any case.
     /// </summary>
@@ -52,8 +57,8 @@ public sealed record PutOperation : Operation
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span)
         && RequiredIndexes.Span.SequenceEqual(other.RequiredIndexes.Span)
-        && (Lease, IncludePrevious, KeepValue, KeepLease, Adds)
-            == (other.Lease, other.IncludePrevious, other.KeepValue, other.KeepLease, other.Adds);
+        && (Lease, IncludePrevious, KeepValue, KeepLease, Adds, StampsDate)
+            == (other.Lease, other.IncludePrevious, other.KeepValue, other.KeepLease, other.Adds, other.StampsDate);
 
     /// <inheritdoc/>
     public override int GetHashCode() => Bytes.Hash(Key, Bytes.Hash(Value, Lease.Number));

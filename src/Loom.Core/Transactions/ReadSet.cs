@@ -200,6 +200,14 @@ internal sealed class ReadSet
         return expected.Count <= MaxExpected;
     }
 
+    /// <summary>Adds a condition that protects what a write has learned from an unprotected read.</summary>
+    public void Require(Compare condition)
+    {
+        // The table is built from the conditions, so it must exist before this one does.
+        _ = Known();
+        conditions.Add(condition);
+    }
+
     /// <summary>Returns whether a condition is the first or only one of its read, so that each read is named once.</summary>
     public bool IsFirstOfRead(Compare condition) =>
         condition.Target == CompareTarget.Mod || expected?.Contains(condition) == true;

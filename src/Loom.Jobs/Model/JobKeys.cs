@@ -86,7 +86,7 @@ internal sealed class JobKeys
 
     /// <summary>
     /// The key prefix of the wake keys, which tell the workers to check a job now (rule J6). A key is the job's id, a
-    /// tab, and the name of the child that has ended, if that is the reason.
+    /// tab, and the reason: the name of a child that has ended, <c>/:signal</c>, or nothing.
     /// </summary>
     public Family Wake => field ??= new(root + "/live/wake/");
 
@@ -223,18 +223,28 @@ internal sealed class JobKeys
     public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
 
     /// <summary>
-    /// Returns the key prefix of the ids of one group of a job's consecutive signals. These ids let the job ignore a
-    /// signal that is sent twice.
+    /// Returns the key prefix of the signals that a job has read. Each start of the job has a
+    /// <see cref="Family.Part"/>, so that a retry from the top can read them again.
     /// </summary>
-    public Family SignalIdsOf(JobRecord job, long group) => new(DataOf(job).Text($"signal-ids/{group:x}/"));
+    public Family TakenSignalsOf(JobRecord job) => new(DataOf(job).Text("taken-signals/"));
+
+    /// <summary>
+    /// Returns the key prefix of the ids of a job's last signals, with a <see cref="Family.Part"/> for each group of
+    /// them. These ids let the job ignore a signal that is sent twice.
+    /// </summary>
+    public Family SignalIdsOf(JobRecord job) => new(DataOf(job).Text("signal-ids/"));
+
+    /// <summary>
+    /// Returns the key that exists while senders may append signals to a job. They depend on this key and not on the
+    /// job's record, which changes with each claim (rule J11).
+    /// </summary>
+    public byte[] MailboxKeyOf(JobRecord job) => DataOf(job)["mailbox"];
 
     /// <summary>
     /// Returns the key that exists while a job is being stopped. The claim of each descendant checks that this key is
     /// missing, so none of them starts after the stop (rule J13).
     /// </summary>
     public string StopKeyOf(JobRecord job) => DataOf(job).Text("stopped");
-
-    public static byte[] SignalKey(Family signals, long number) => signals[$"{number:x16}"];
 
     /// <summary>Returns conditions that hold while no job with this id is waiting or running.</summary>
     public Compare[] IsNotOpen(string id) =>
@@ -312,6 +322,12 @@ internal sealed class JobKeys
                 : null;
 
         public string Text(string id) => text + id;
+
+        /// <summary>Returns a numbered folder within this one. Such folders sort by their numbers.</summary>
+        public Family Part(long number) => new($"{text}{number:x16}/");
+
+        /// <summary>Returns the range of the numbered folders that come before this number.</summary>
+        public KeyRange PartsBefore(long number) => new(prefix, Part(number).prefix);
 
         public DeleteOperation Delete(string id) => new(KeyRange.Single(this[id]));
 

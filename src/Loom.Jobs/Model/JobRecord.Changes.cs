@@ -68,6 +68,9 @@ internal sealed partial record JobRecord
     /// </summary>
     private bool IsReleasedOnTime => WaitsFor is not null || (OrderKey is not null && Turn == 0);
 
+    /// <summary>Whether a sender may append a signal to the job without changing its record.</summary>
+    public bool IsMailboxOpen => HasMailbox && IsOpen && EndsAs is null;
+
     public static string Cut(string text, int maxLength = MaxErrorLength) =>
         text.Length <= maxLength ? text : text[..maxLength];
 
@@ -196,6 +199,8 @@ internal sealed partial record JobRecord
     /// while it waits for the retry.
     /// </summary>
     public JobRecord WithStepFailure(string error, DateTimeOffset now) => Noted(error, now) with { Error = Cut(error) };
+
+    public JobRecord WithMailbox() => this with { HasMailbox = true, HasJournal = true };
 
     public JobRecord StoppedByParent() => Stopping(JobState.Cancelled) with { IsStoppedByParent = true };
 
@@ -327,7 +332,8 @@ internal sealed partial record JobRecord
         {
             Nonce = ended.Nonce,
             Restarts = ended.Restarts + 1,
-            Signals = ended.Signals,
+            CreatedAt = ended.CreatedAt,
+            WokenAt = CreatedAt,
         };
 
     private static string FirstLine(string? text) =>

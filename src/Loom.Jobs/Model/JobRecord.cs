@@ -125,8 +125,10 @@ internal sealed partial record JobRecord
     /// </summary>
     public string? Unread { get; set; }
 
-    /// <summary>How many signals were sent to the job. This is also the number of its last signal.</summary>
-    public long Signals { get; set; }
+    /// <summary>
+    /// Whether the job may have signals. Its first signal sets this, so that a job without any pays nothing for them.
+    /// </summary>
+    public bool HasMailbox { get; set; }
 
     /// <summary>The version of the workflow that last suspended the job.</summary>
     public int Version { get; set; }
@@ -318,7 +320,7 @@ internal sealed partial record JobRecord
         job.Revival = fields.Of(job.Revival);
         job.SkipsUndoBefore = fields.Of(job.SkipsUndoBefore);
         job.Unread = fields.Of(job.Unread);
-        job.Signals = fields.Of(job.Signals);
+        job.HasMailbox = fields.Of(job.HasMailbox);
         job.Version = fields.Of(job.Version);
         job.ClaimedAt = fields.Of(job.ClaimedAt);
         job.Termination = (JobTermination)fields.Of((int)job.Termination);

@@ -44,20 +44,18 @@ public sealed partial class JobQueue
     /// Adds the change of a job to the caller's transaction. That transaction reads the job, so it runs again if the
     /// job changes before the commit.
     /// </summary>
-    private Task PlanAsync(
-        LoomTransaction transaction,
-        string id,
-        Func<StoredJob?, Reader, ValueTask<List<Operation>>> change
-    ) =>
+    private Task PlanAsync(LoomTransaction transaction, string id, Func<StoredJob?, List<Operation>> change) =>
         transaction.PlanAsync(async reader =>
         {
-            KeyValue?[] pairs = await reader
-                .GetManyAsync(Keys.FoldersOf(id).Select(folder => folder[id]))
-                .ConfigureAwait(false);
-            return new NestedOperation(
-                new([], await change(StoredJob.Of(Keys, id, pairs), reader).ConfigureAwait(false), [])
-            );
+            StoredJob? job = await ReadJobAsync(reader, id).ConfigureAwait(false);
+            return new NestedOperation(new([], change(job), []));
         });
+
+    private async ValueTask<StoredJob?> ReadJobAsync(Reader reader, string id)
+    {
+        IEnumerable<byte[]> places = Keys.FoldersOf(id).Select(folder => folder[id]);
+        return StoredJob.Of(Keys, id, await reader.GetManyAsync(places).ConfigureAwait(false));
+    }
 
     private List<Operation>? MoveOf(StoredJob job, JobRecord? next) =>
         next is null ? null : JobWrites.Move(Keys, job.Id, job, next, time.GetUtcNow());

@@ -84,7 +84,7 @@ public sealed partial class JobQueue
     {
         ArgumentNullException.ThrowIfNull(transaction);
         JobKeys.CheckId(id, nameof(id));
-        _ = PlanAsync(transaction, id, (job, _) => new(CancelOf(job) ?? []));
+        _ = PlanAsync(transaction, id, job => CancelOf(job) ?? []);
     }
 
     /// <summary>

@@ -45,9 +45,9 @@ public sealed partial class JobQueue
             return job.Id;
         }
 
-        _ = PlanAsync(transaction, job.Id, (old, _) =>
+        _ = PlanAsync(transaction, job.Id, old =>
             old is null || (options.ReplaceExisting && !old.Record.AwaitsUndo)
-                ? new([mark, .. AddOf(job, old)])
+                ? [mark, .. AddOf(job, old)]
                 : throw JobErrors.AlreadyExists(Name, old)
         );
         return job.Id;

@@ -1,19 +1,19 @@
 using System.Runtime.CompilerServices;
+using Loom.Store.Records;
+using Loom.Store.Transactions;
 
 namespace Loom.Jobs;
 
 // Signals are typed messages that wait in a job's data until its workflow takes them (rule J11).
 public sealed partial class JobQueue
 {
-    /// <summary>
-    /// The ids of signals are stored and deleted in groups of this size. A job keeps the last two groups, so it knows
-    /// the ids of at least this many signals.
-    /// </summary>
-    private const int IdsInGroup = 1000;
+    // Numbers the signals of this process, so that those of one transaction keep their order.
+    private static long signalSequence;
 
     /// <summary>
     /// Sends a job a message that its workflow reads with <see cref="WorkflowContext.WaitForSignalAsync"/>. Each signal
-    /// is delivered once, in the order of sending. One that arrives before its wait is kept.
+    /// is delivered once, in the order in which the signals were stored. One that arrives before its wait is kept.
+    /// Concurrent senders do not conflict.
     /// </summary>
     /// <param name="id">The id of the job.</param>
     /// <param name="signal">
@@ -76,12 +76,11 @@ public sealed partial class JobQueue
     {
         ArgumentNullException.ThrowIfNull(transaction);
         Sending sending = SignalOf(id, signal, signalId);
-        _ = PlanAsync(transaction, id, async (job, reader) =>
+        _ = transaction.PlanAsync(async reader =>
         {
-            RangeResult[] read = await reader
-                .RangesAsync(ReadsFor(sending, job), ReadConsistency.Local, default)
-                .ConfigureAwait(false);
-            return SignalWrites(sending, job, read);
+            List<Operation> writes = await TryAppendAsync(sending, reader).ConfigureAwait(false)
+                ?? await PlanSignalAsync(sending, reader).ConfigureAwait(false);
+            return new NestedOperation(new([], writes, []));
         });
     }
 
@@ -110,138 +109,188 @@ public sealed partial class JobQueue
     }
 
     /// <summary>
-    /// Reads the job and writes the signal, and starts over if the job has changed in between. Each sender rewrites the
-    /// job's record, so the condition on that record also protects the count and the ids that were read.
+    /// Reads the job and writes the signal. It starts over only if the job's mailbox has opened, closed or filled up in
+    /// between, or if a job that has no mailbox yet has changed.
     /// </summary>
     private async Task SendAsync(Sending sending, CancellationToken token)
     {
         for (int tries = 0; tries < MaxTries; tries++)
         {
             (StoredJob? job, _, _) = await Reads.JobAsync(sending.JobId, [], token).ConfigureAwait(false);
-            Operation[] reads = [.. ReadsFor(sending, job).Select(query => new RangeOperation(query))];
-            IEnumerable<OperationResult> read =
-                reads.Length == 0 ? [] : (await run(new([], reads, []), token).ConfigureAwait(false)).Results;
-            List<Operation> writes = SignalWrites(sending, job, [.. read.Cast<RangeResult>()]);
-            Transaction send = new(StoredJob.ConditionsOf(Keys, sending.JobId, job), writes, []);
-            if (writes.Count == 0 || (await run(send, token).ConfigureAwait(false)).Succeeded)
+            SignalAppend? append = await ReadMailboxAsync(sending, job, ReadAsync).ConfigureAwait(false);
+            if (append is { IsDuplicate: true })
+            {
+                return;
+            }
+
+            Transaction send = CanAppend(sending, job, append?.Unread)
+                ? new(append!.Guards(pending: 0), [.. append.Writes(RecordOf(sending)), WakeAtOnce(job!)], [])
+                : new(StoredJob.ConditionsOf(Keys, sending.JobId, job), SignalWrites(sending, job, append), []);
+            if ((await run(send, token).ConfigureAwait(false)).Succeeded)
             {
                 return;
             }
         }
 
         throw JobErrors.KeepsChanging($"The job {sending.JobId}", MaxTries);
+
+        async ValueTask<RangeResult[]> ReadAsync(RangeQuery[] queries)
+        {
+            Transaction reads = new([], [.. queries.Select(query => new RangeOperation(query))], []);
+            return [.. (await run(reads, token).ConfigureAwait(false)).Results.Cast<RangeResult>()];
+        }
     }
 
     /// <summary>
-    /// Returns the reads that are needed before a signal is sent to a job. The first counts the job's unread signals.
-    /// The others look for the signal's id among the last two stored groups of ids, to detect a duplicate.
+    /// Plans a signal as an append within the caller's transaction, which then depends neither on the job's record nor
+    /// on other senders. Returns null if the signal needs more than an append, or must not be written.
     /// </summary>
-    private RangeQuery[] ReadsFor(Sending sending, StoredJob? job)
+    private async ValueTask<List<Operation>?> TryAppendAsync(Sending sending, Reader reader)
     {
-        if (job?.Record is not { Signals: > 0 } record)
+        Reader stored = reader.Unprotected();
+        StoredJob? job = await ReadJobAsync(stored, sending.JobId).ConfigureAwait(false);
+        if (await ReadMailboxAsync(sending, job, stored).ConfigureAwait(false) is not { IsDuplicate: false } append)
         {
-            return [];
+            return null;
         }
 
-        long group = record.Signals / IdsInGroup;
-        long[] groups = sending.SignalId is null ? [] : [group, group - 1];
-        IEnumerable<KeyRange> ids = groups.Select(one =>
-            KeyRange.Single(Keys.SignalIdsOf(record, one)[sending.SignalId!])
-        );
-        return [.. ids.Prepend(Keys.SignalsOf(record).All).Select(range => new RangeQuery(range) { CountOnly = true })];
+        lock (reader.Transaction!.Gate)
+        {
+            // An unprotected read does not show what this transaction has written, such as a cancel of the job.
+            bool isOutdated = append
+                .IdKeys.Append(job!.Key)
+                .Any(key => OwnWrites.Within(KeyRange.Single(key), reader.At!) is not []);
+            int pending = OwnWrites.Within(append.Signals.All, reader.At!).Length;
+            if (isOutdated || !CanAppend(sending, job, append.Unread + pending))
+            {
+                return null;
+            }
+
+            reader.Transaction.ThrowIfEnded();
+            append.Guards(pending).ForEach(reader.Transaction.Set.Require);
+        }
+
+        return [.. append.Writes(RecordOf(sending)), WakeKeyOf(job)];
+    }
+
+    /// <summary>Plans a signal with ordinary reads, so the caller's transaction runs again if the job changes.</summary>
+    private async ValueTask<List<Operation>> PlanSignalAsync(Sending sending, Reader reader)
+    {
+        StoredJob? job = await ReadJobAsync(reader, sending.JobId).ConfigureAwait(false);
+        SignalAppend? append = await ReadMailboxAsync(sending, job, reader).ConfigureAwait(false);
+        return append is { IsDuplicate: true } ? [] : SignalWrites(sending, job, append);
+    }
+
+    private ValueTask<SignalAppend?> ReadMailboxAsync(Sending sending, StoredJob? job, Reader reader) =>
+        ReadMailboxAsync(sending, job, queries => reader.RangesAsync(queries, ReadConsistency.Local, default));
+
+    private async ValueTask<SignalAppend?> ReadMailboxAsync(
+        Sending sending,
+        StoredJob? job,
+        Func<RangeQuery[], ValueTask<RangeResult[]>> read
+    )
+    {
+        if (job is null)
+        {
+            return null;
+        }
+
+        SignalAppend append = new(Keys, job.Record, sending.SignalId);
+        await append.ReadAsync(read).ConfigureAwait(false);
+        return append;
+    }
+
+    private bool CanAppend(Sending sending, StoredJob? job, long? unread) =>
+        job is { Record.IsMailboxOpen: true }
+        && WhyRefused(sending, job.Record.Settled(time.GetUtcNow()), unread) is null;
+
+    /// <summary>
+    /// Returns the put that tells the workers of a new signal. It stays until the job has left its worker, so a job that
+    /// is being suspended just now is woken again (rule J6).
+    /// </summary>
+    private PutOperation WakeKeyOf(StoredJob job) => Keys.Wake.Put($"{job.Id}\t{JobKeys.ChildSeparator}signal");
+
+    /// <summary>
+    /// Returns an operation that wakes a waiting job itself if the job is still as it was read, which saves the workers a
+    /// commit. Otherwise the operation leaves a wake key.
+    /// </summary>
+    private Operation WakeAtOnce(StoredJob job)
+    {
+        if (job.State == JobState.Running)
+        {
+            return WakeKeyOf(job);
+        }
+
+        JobRecord woken = job.Record.Woken(time.GetUtcNow());
+        List<Operation> wake = ReferenceEquals(woken, job.Record) ? [] : MoveOf(job, woken)!;
+        return new NestedOperation(new([job.Unchanged], wake, [WakeKeyOf(job)]));
     }
 
     /// <summary>
-    /// Returns the writes that store a signal and wake its job, or start the job if the sender has asked for that. It
-    /// returns none if the signal's id is already known.
+    /// Returns the writes that open a job's mailbox and store a signal in it, or start the job if the sender has asked
+    /// for that. They need the condition that the job is unchanged.
     /// </summary>
-    private List<Operation> SignalWrites(Sending sending, StoredJob? job, RangeResult[] counts)
+    private List<Operation> SignalWrites(Sending sending, StoredJob? job, SignalAppend? append)
     {
-        if (counts.Skip(1).Any(id => id.TotalCount > 0))
+        if (sending.Start is not null && job?.Record is null or { State: JobState.Done or JobState.Cancelled })
         {
-            return [];
+            return job?.Record.Kind == sending.Start.Record.Kind
+                ? RestartOf(sending, job!, append!)
+                : StartOf(sending, job);
         }
 
         DateTimeOffset now = time.GetUtcNow();
-        bool starts =
-            sending.Start is not null && job?.Record is null or { State: JobState.Done or JobState.Cancelled };
-        if (!starts && WhyRefused(sending, job?.Record.Settled(now), counts) is { } why)
+        if (WhyRefused(sending, job?.Record.Settled(now), append?.Unread) is { } why)
         {
             throw JobErrors.SignalRefused(Name, sending.JobId, sending.Kind, why);
         }
 
-        bool restarts = starts && job?.Record.Kind == sending.Start!.Record.Kind;
-        JobRecord record;
-        if (!starts)
+        List<Operation> writes = MoveOf(job!, job!.Record.Woken(now).WithMailbox())!;
+        writes.AddRange(append!.Writes(RecordOf(sending)));
+        if (job.State == JobState.Running)
         {
-            record = job!.Record.Woken(now);
-        }
-        else if (restarts)
-        {
-            record = sending.Start!.Record.InPlaceOf(job!.Record);
-        }
-        else
-        {
-            record = sending.Start!.Record;
-        }
-
-        record = record with { HasJournal = true, Signals = record.Signals + 1 };
-        List<Operation> writes;
-        if (!starts)
-        {
-            writes = MoveOf(job!, record)!;
-        }
-        else if (restarts)
-        {
-            writes = RestartOf(job!, record, sending.Start!.Payload);
-        }
-        else
-        {
-            writes = ReplaceOf(sending.Start! with { Record = record }, job)!;
-        }
-
-        SignalRecord signal = new()
-        {
-            Kind = sending.Kind,
-            Value = sending.Value,
-            SentAt = now,
-            Starts = sending.Start is not null,
-            Payload = sending.Start?.Payload ?? default,
-        };
-        writes.Add(new PutOperation(JobKeys.SignalKey(Keys.SignalsOf(record), record.Signals), signal.ToBytes()));
-        (long group, long place) = Math.DivRem(record.Signals, IdsInGroup);
-        if (sending.SignalId is { } signalId)
-        {
-            writes.Add(Keys.SignalIdsOf(record, group).Put(signalId));
-        }
-
-        if (place == 0 && group >= 2)
-        {
-            writes.Add(new DeleteOperation(Keys.SignalIdsOf(record, group - 2).All));
+            writes.Add(WakeKeyOf(job));
         }
 
         return writes;
+    }
+
+    /// <summary>Returns the writes that enqueue a new job with its first signal.</summary>
+    private List<Operation> StartOf(Sending sending, StoredJob? ended)
+    {
+        NewJob job = sending.Start! with { Record = sending.Start.Record.WithMailbox() };
+        SignalAppend append = new(Keys, job.Record, sending.SignalId);
+        return [.. ReplaceOf(job, ended)!, .. append.Writes(RecordOf(sending))];
     }
 
     /// <summary>
-    /// Returns the writes that start an ended job again. The job drops its old unread signals, but keeps the ids of its
-    /// signals.
+    /// Returns the writes that start an ended job again with a signal. The job drops its old signals, but keeps their ids.
     /// </summary>
-    private List<Operation> RestartOf(StoredJob ended, JobRecord record, ReadOnlyMemory<byte> payload)
+    private List<Operation> RestartOf(Sending sending, StoredJob ended, SignalAppend append)
     {
+        JobRecord record = sending.Start!.Record.InPlaceOf(ended.Record).WithMailbox();
         List<Operation> writes = [JobWrites.EnqueueMark, .. MoveOf(ended, record)!];
         if (record.HasPayload)
         {
-            writes.Add(Keys.DataOf(record).Put(JobWrites.Payload, payload));
+            writes.Add(Keys.DataOf(record).Put(JobWrites.Payload, sending.Start.Payload));
         }
 
-        JobKeys.Family signals = Keys.SignalsOf(record);
-        writes.Add(new DeleteOperation(new(JobKeys.SignalKey(signals, 0), JobKeys.SignalKey(signals, record.Signals))));
-
+        writes.Add(new DeleteOperation(Keys.TakenSignalsOf(record).All));
+        writes.AddRange(LastWrites.Of([new DeleteOperation(append.Signals.All), .. append.Writes(RecordOf(sending))]));
         return writes;
     }
 
-    private static string? WhyRefused(Sending sending, JobRecord? job, RangeResult[] counts)
+    private SignalRecord RecordOf(Sending sending) =>
+        new()
+        {
+            Name = sending.Start is null ? sending.Name : SignalRecord.StartingPrefix + sending.Name,
+            Kind = sending.Kind,
+            Value = sending.Value,
+            SentAt = time.GetUtcNow(),
+            Payload = sending.Start?.Payload ?? default,
+        };
+
+    private static string? WhyRefused(Sending sending, JobRecord? job, long? unread)
     {
         if (job is not { IsOpen: true, EndsAs: null })
         {
@@ -259,7 +308,7 @@ public sealed partial class JobQueue
             return $"The job is of the kind '{job.Kind}'. Use another id";
         }
 
-        return counts is [{ TotalCount: >= SignalRecord.MaxUnread }, ..]
+        return unread >= SignalRecord.MaxUnread
             ? $"The job has {SignalRecord.MaxUnread} unread signals. Try again when its workflow has read some"
             : null;
     }
@@ -271,5 +320,7 @@ public sealed partial class JobQueue
         /// that case.
         /// </summary>
         public NewJob? Start { get; init; }
+
+        public string Name { get; } = $"{Interlocked.Increment(ref signalSequence):x12}{Random.Shared.NextInt64():x16}";
     }
 }

@@ -103,7 +103,19 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     public async ValueTask StepsAsync(JobRecord job, StepEntries entries, CancellationToken token)
     {
         JobKeys.Family steps = keys.StepsOf(job);
-        RangeQuery newer = new(steps.All) { MinModRevision = new(entries.Revision == 0 ? 0 : entries.Revision + 1) };
+        (List<KeyValue> pairs, long revision) = await NewerAsync(steps.All, entries.Revision, token)
+            .ConfigureAwait(false);
+        entries.Add(steps, pairs, revision);
+    }
+
+    /// <summary>Returns the keys of a range that were put after a revision, and the revision of this read.</summary>
+    public async ValueTask<(List<KeyValue> Pairs, long Revision)> NewerAsync(
+        KeyRange range,
+        long after,
+        CancellationToken token
+    )
+    {
+        RangeQuery newer = new(range) { MinModRevision = new(after == 0 ? 0 : after + 1) };
         List<KeyValue> pairs = [];
         long revision = 0;
         await foreach (RangeResult page in PagesAsync(newer, token).ConfigureAwait(false))
@@ -116,7 +128,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             pairs.AddRange(page.KeyValues);
         }
 
-        entries.Add(steps, pairs, revision);
+        return (pairs, revision);
     }
 
     public ValueTask<List<KeyValue>> AllAsync(KeyRange range, CancellationToken token) =>

@@ -81,6 +81,7 @@ internal static class JobWrites
         Swap(before.Order, after.Order, writes);
         Swap(before.Slot, after.Slot, writes);
         Swap(before.Stop, after.Stop, writes);
+        Swap(before.Mailbox, after.Mailbox, writes);
         if (from is not null && !MayHaveChildrenToStop(from.Record) && MayHaveChildrenToStop(to))
         {
             // With this wake key any worker stops the children, even if no worker is free to run the job itself
@@ -150,7 +151,7 @@ internal static class JobWrites
 
     /// <summary>
     /// Returns the deletes of a job's journal, children and progress if the change restarts the job, and otherwise
-    /// nothing. The job keeps its unread signals and the ids of its last signals.
+    /// nothing. The job keeps its signals and their ids.
     /// </summary>
     public static Operation[] DropsOfRestart(JobKeys keys, JobRecord before, JobRecord after) =>
         after.Nonce == before.Nonce && after.Restarts > before.Restarts
@@ -242,9 +243,9 @@ internal static class JobWrites
 
     /// <summary>
     /// The keys without a value that must exist beside a job's record: its timer, the marks that hold its order key and
-    /// its concurrency key, and the mark that it is being stopped. Each is null if the job needs no such key.
+    /// its concurrency key, and the marks that it is being stopped or takes signals. Each is null if it is not needed.
     /// </summary>
-    private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot, byte[]? Stop)
+    private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot, byte[]? Stop, byte[]? Mailbox)
     {
         public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Family? folder)
         {
@@ -260,7 +261,8 @@ internal static class JobWrites
                     : null,
                 isParked && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
                 job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null,
-                job is { IsOpen: true, EndsAs: not null } ? KeyText.Bytes(keys.StopKeyOf(job)) : null
+                job is { IsOpen: true, EndsAs: not null } ? KeyText.Bytes(keys.StopKeyOf(job)) : null,
+                job.IsMailboxOpen ? keys.MailboxKeyOf(job) : null
             );
         }
 

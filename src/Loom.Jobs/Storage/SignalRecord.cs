@@ -1,15 +1,24 @@
+using Loom.Store.Model;
+
 namespace Loom.Jobs;
 
 /// <summary>
-/// An unread signal, as it is stored under <c>signals/NUMBER</c> in its job's data. Treat it as immutable: only
-/// deserializing sets a property in place.
+/// A signal, as it is stored in its job's data: a <see cref="DateStamp"/>, and then its <see cref="Fields"/>. Treat it as
+/// immutable: only deserializing sets a property in place.
 /// </summary>
 internal sealed record SignalRecord
 {
     /// <summary>The maximum number of unread signals of one job. Further signals are refused.</summary>
     public const int MaxUnread = 1000;
 
-    public ReadOnlyMemory<byte> Key { get; set; }
+    /// <summary>The start of the <see cref="Name"/> of each signal that <see cref="Starts"/> its job.</summary>
+    public const string StartingPrefix = "start-";
+
+    /// <summary>The last part of the signal's key. It is unique, and orders the signals of one transaction.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>The revision at which the signal was stored. A job gets its signals in this order.</summary>
+    public long Revision { get; set; }
 
     /// <summary>
     /// The kind of the signal's type (see <see cref="JobKindAttribute"/>), which decides which wait receives it.
@@ -18,13 +27,14 @@ internal sealed record SignalRecord
 
     public ReadOnlyMemory<byte> Value { get; set; }
 
+    /// <summary>The date of the write that has stored the signal, which decides whether it came in time.</summary>
     public DateTimeOffset SentAt { get; set; }
 
     /// <summary>
     /// Whether the signal was sent with <c>SignalOrEnqueueAsync</c>, and so would have started the job if that had
     /// already ended.
     /// </summary>
-    public bool Starts { get; set; }
+    public bool Starts => Name.StartsWith(StartingPrefix, StringComparison.Ordinal);
 
     /// <summary>
     /// The payload with which the signal would have started the job. It is empty unless <see cref="Starts"/> is true.
@@ -35,19 +45,38 @@ internal sealed record SignalRecord
     /// <exception cref="LoomException">Corruption: the value cannot be read.</exception>
     public static SignalRecord Read(KeyValue pair)
     {
-        SignalRecord signal = Fields.Read<SignalRecord>(pair.Value, Layout) ?? throw StepRecord.Lost("of a signal");
-        signal.Key = pair.Key;
+        if (
+            DateStamp.Read(pair.Value.Span) is not { } date
+            || Fields.Read<SignalRecord>(pair.Value[DateStamp.Length..], Layout) is not { } signal
+        )
+        {
+            throw StepRecord.Lost("of a signal");
+        }
+
+        signal.SentAt = date;
+
+        // Only the copy of a signal that was taken has the revision in its value.
+        if (signal.Revision == 0)
+        {
+            signal.Revision = pair.ModRevision.Number;
+        }
+
         return signal;
     }
 
-    public byte[] ToBytes() => Fields.Write(this, Layout);
+    public byte[] ToBytes()
+    {
+        byte[] bytes = [.. new byte[DateStamp.Length], .. Fields.Write(this, Layout)];
+        DateStamp.Write(bytes, SentAt.ToUnixTimeMilliseconds());
+        return bytes;
+    }
 
     private static void Layout(ref Fields fields, SignalRecord signal)
     {
         signal.Kind = fields.Of(signal.Kind) ?? "";
         signal.Value = fields.Of(signal.Value);
-        signal.SentAt = fields.Of(signal.SentAt) ?? default;
-        signal.Starts = fields.Of(signal.Starts);
+        signal.Name = fields.Of(signal.Name) ?? "";
+        signal.Revision = fields.Of(signal.Revision);
         signal.Payload = fields.Of(signal.Payload);
     }
 }

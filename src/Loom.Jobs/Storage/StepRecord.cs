@@ -210,7 +210,7 @@ internal sealed record StepRecord
             _ => JobUndoState.None,
         };
         StepRecord known = this with { Undo = undo, ChildRound = outcome.Round, ChildHasSteps = outcome.HasSteps };
-        if (outcome.Restarts > 0 || outcome.Signals > 0)
+        if (outcome.Restarts > 0 || outcome.HasMailbox)
         {
             known.Child = LastRunOf(outcome).ToBytes();
         }
@@ -252,13 +252,13 @@ internal sealed record StepRecord
         };
 
     /// <summary>
-    /// Returns the child's stored record, updated with its count of signals and, if it has restarted, its last payload.
+    /// Returns the child's stored record, updated with its mailbox and, if it has restarted, its last payload.
     /// An undo or a retry needs these to find the child's signals, and to replay the last run of a child that has
     /// continued as new.
     /// </summary>
     private JobRecord LastRunOf(JobRecord outcome)
     {
-        JobRecord child = JobRecord.Read(Child) with { Signals = outcome.Signals, Restarts = outcome.Restarts };
+        JobRecord child = JobRecord.Read(Child) with { HasMailbox = outcome.HasMailbox, Restarts = outcome.Restarts };
         return outcome.Restarts == 0
             ? child
             : child with

@@ -78,6 +78,10 @@ internal static class PutRule
                 return refusal;
             }
         }
+        else if (put.StampsDate)
+        {
+            value = DateStamp.Apply(value, state.Date);
+        }
 
         bool exists = state.TryGetHeadToPut(put.Key, out KeyHead head);
         long revision = state.Batch.BeginRevision + 1;

@@ -287,7 +287,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
                     },
                     $"No signal has come within {call.Delay}. {Mailbox.DescribeUnread()}".TrimEnd()
                 );
-                Begin(call, () => journal.WriteAsync(timedOut, [Mailbox.HasNothingNew]));
+                Begin(call, () => journal.WriteAsync(timedOut, Mailbox.HasNothingNewBy(EndOf((call, entry)))));
                 return;
             }
         }

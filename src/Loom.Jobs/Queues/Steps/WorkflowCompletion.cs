@@ -50,28 +50,29 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
         return wouldRepeat ? throw WorkflowFaults.StartingSignalUnread(starting.Kind) : starting.Payload;
     }
 
-    private RunEnd Continued(ReadOnlyMemory<byte> payload) =>
-        RunEnd
+    /// <remarks>
+    /// A job that waits to replace this one does so only if this one has no steps. Unread signals would be lost then, so
+    /// we hold the replacement back with HasSteps.
+    /// </remarks>
+    private RunEnd Continued(ReadOnlyMemory<byte> payload)
+    {
+        bool hasUnread = mailbox.Count > 0;
+        RunEnd continued = RunEnd
             .Continued(held.Keys, payload)
-            .Then(
-                (record, _) =>
-                {
-                    // A job that waits to replace this one does so only if this one has no steps. Unread signals would
-                    // be lost then, so we hold the replacement back with HasSteps.
-                    bool hasUnread = mailbox.Count > 0 || record.Signals > mailbox.Seen;
-                    return record with { HasSteps = hasUnread && !record.Next.IsEmpty };
-                }
-            );
+            .Then((record, _) => record with { HasSteps = hasUnread && !record.Next.IsEmpty });
+        return continued with
+        {
+            SignalGuard = record => hasUnread || record.Next.IsEmpty ? null : mailbox.HasNothingNew,
+        };
+    }
 
     private RunEnd Completed()
     {
-        if (mailbox.Count > 0)
-        {
-            held.Worker.Log.SignalsUnread(held.Id, held.Keys.Queue, mailbox.Count);
-        }
-
         bool hasUndo = all.Exists(entry => entry.AwaitsUndo);
         RunEnd done = RunEnd.Completed(replay.Context.Result, hasUndo, held.Worker.Options.DoneRetention);
-        return done.Then(static (record, _) => record with { Error = null }) with { SignalsSeen = mailbox.Seen };
+        return done.Then(static (record, _) => record with { Error = null }) with
+        {
+            SignalGuard = _ => mailbox.HasNoNewStart,
+        };
     }
 }

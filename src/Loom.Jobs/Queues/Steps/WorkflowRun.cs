@@ -425,9 +425,7 @@ internal sealed class WorkflowRun
         return waiting.Then(
             (record, now) =>
             {
-                // A signal that has arrived since the mailbox was last read must wake the job at once (rule J11).
-                bool hasNews = awaitsSignal && record.Signals > work.Mailbox.Seen;
-                JobRecord waits = (hasNews ? record.Woken(now) : record) with { Version = replay.Version };
+                JobRecord waits = record with { Version = replay.Version };
                 if (IsStopping)
                 {
                     return waits;

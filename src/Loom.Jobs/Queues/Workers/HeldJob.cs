@@ -122,7 +122,7 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public bool HasEnded => phase == Phase.Ended;
 
-    /// <summary>The last revision at which the job or its journal is known to have changed.</summary>
+    /// <summary>The last revision at which the job, its journal or its mailbox is known to have changed.</summary>
     public long ChangedAt => Volatile.Read(ref changedAt);
 
     /// <summary>
@@ -151,8 +151,6 @@ internal sealed class HeldJob : IAsyncDisposable
 
     /// <summary>The job's record with the changes that other processes have made since the claim.</summary>
     public JobRecord Newest => stored.Record;
-
-    public long SignalsSent => Newest.Signals;
 
     /// <summary>
     /// The keys that a child of this job gets as its <see cref="JobRecord.StopKeys"/>, so that it does not start while
@@ -398,6 +396,11 @@ internal sealed class HeldJob : IAsyncDisposable
             await Worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
         }
 
+        if (Outcome is not null && written.Record is { State: JobState.Done, HasMailbox: true })
+        {
+            await Store.DroppedErrors.AwaitAsync(LogUnreadSignalsAsync(), "count unread signals").ConfigureAwait(false);
+        }
+
         return written.Result!;
     }
 
@@ -459,8 +462,9 @@ internal sealed class HeldJob : IAsyncDisposable
                 // The caller's writes may enqueue jobs. The condition on the claim shows the replica that a worker
                 // sends them, so they may use the reserved part of the quota (rule J5).
                 Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
+                Compare? signalGuard = known.Record.HasMailbox ? end.SignalGuard?.Invoke(known.Record) : null;
                 (TransactionResult? result, bool inDoubt) = await SendAsync(
-                        guards,
+                        signalGuard is null ? guards : [.. guards, signalGuard],
                         writes,
                         own,
                         BacklogRole.Worker,
@@ -471,6 +475,11 @@ internal sealed class HeldJob : IAsyncDisposable
                 if ((result ?? await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false)) is { } found)
                 {
                     return (found, next);
+                }
+
+                if (signalGuard is not null && !inDoubt && stored.ModRevision == known.ModRevision)
+                {
+                    throw new SignalArrivedException();
                 }
             }
             catch (LoomException refusal)
@@ -509,11 +518,6 @@ internal sealed class HeldJob : IAsyncDisposable
             end = end.IsCompletion ? throw Refusal("was cancelled, or has passed its deadline") : RunEnd.GivenBack;
         }
 
-        if (end.SignalsSeen < known.Record.Signals)
-        {
-            throw new SignalArrivedException();
-        }
-
         JobRecord next = end.Change(
             known.Record with
             {
@@ -524,6 +528,13 @@ internal sealed class HeldJob : IAsyncDisposable
             },
             now
         );
+
+        // The sender that opens a mailbox needs an unchanged record. It might never find one in a workflow that keeps
+        // coming back, so such a workflow opens its mailbox itself.
+        if (end.Outcome == RunEnd.Continues || (end.Outcome == RunEnd.Waits && Waited.WaitsFor is not null))
+        {
+            next = next.WithMailbox();
+        }
 
         // The record may have changed since the workflow read its journal, for example by a signal. The job must then
         // run again at once, and not wait (rule J11).
@@ -568,6 +579,20 @@ internal sealed class HeldJob : IAsyncDisposable
 
         RequireStanding();
         return null;
+    }
+
+    /// <summary>
+    /// Logs how many signals a completed job has not read. Senders do not hold a completion back, so that number is known
+    /// only afterwards.
+    /// </summary>
+    private async Task LogUnreadSignalsAsync()
+    {
+        RangeQuery count = new(Keys.SignalsOf(Record).All) { CountOnly = true, Revision = new(endedAt - 1) };
+        RangeResult unread = await Store.RangeAsync(count, ReadConsistency.AtLeast(new(endedAt))).ConfigureAwait(false);
+        if (unread.TotalCount > 0)
+        {
+            Worker.Log.SignalsUnread(Id, Keys.Queue, (int)unread.TotalCount);
+        }
     }
 
     private FenceLostException Refusal(string why) =>

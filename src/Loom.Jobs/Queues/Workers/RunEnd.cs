@@ -45,10 +45,10 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public bool IsCompletion => Outcome is Done or Continues;
 
     /// <summary>
-    /// How many signals the workflow has seen, or null if that does not matter. If more were sent to the job, this
-    /// outcome of its run is not written, and the workflow runs again.
+    /// Gets the record of a job that has a mailbox, and returns a condition that fails if a signal has come which this
+    /// outcome would lose. The outcome is then not written, and the workflow runs again.
     /// </summary>
-    public long? SignalsSeen { get; init; }
+    public Func<JobRecord, Compare?>? SignalGuard { get; init; }
 
     /// <summary>
     /// Adds the workflow's own writes to the transaction that stores this outcome of the job's run. It is null if there
@@ -79,9 +79,7 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
             (Restarted.Change(job, now) with { Payload = default, HasPayload = false }).With(payload)
         )
         {
-            // If another job waits to replace this one, it takes over now, and the new payload is not needed.
-            Writes = job =>
-                job.HasPayload && job.Successor() is null ? [keys.DataOf(job).Put(JobWrites.Payload, payload)] : [],
+            Writes = job => [.. WritesOfContinued(keys, job, payload)],
         };
 
     /// <summary>
@@ -153,4 +151,19 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
                 }
                 : job.UndoFailed(error, now)
         );
+
+    private static IEnumerable<Operation> WritesOfContinued(JobKeys keys, JobRecord job, ReadOnlyMemory<byte> payload)
+    {
+        // If another job waits to replace this one, it takes over now, and the new payload is not needed.
+        if (job.HasPayload && job.Successor() is null)
+        {
+            yield return keys.DataOf(job).Put(JobWrites.Payload, payload);
+        }
+
+        // No retry goes back to before this point, so the signals that were read are no longer needed.
+        if (job.HasMailbox)
+        {
+            yield return new DeleteOperation(keys.TakenSignalsOf(job).Part(job.Restarts - 1).All);
+        }
+    }
 }
