@@ -399,6 +399,51 @@ tests:
               summary: The queue mail of loom has dead jobs.
               description: Run loom jobs list --state dead, which shows their errors. Retry or purge them.
 
+  - name: LoomJobsAwaitUndo
+    interval: 4m
+    input_series:
+      - {series: 'loom_queue_jobs_awaiting_undo{job="loom", instance="a", queue="mail"}', values: 0x15 2x25}
+      - {series: 'loom_queue_jobs_awaiting_undo{job="loom", instance="a", queue="sms"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: LoomJobsAwaitUndo, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomJobsAwaitUndo
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, queue: mail}
+            exp_annotations:
+              summary: A dead job of the queue mail of loom has left its work half done.
+              description: Its undo or clean-up is not done. Run loom jobs list --state dead. Fix the cause and retry the job.
+
+  - name: LoomJobsParked
+    interval: 4m
+    input_series:
+      - {series: 'loom_queue_jobs{job="loom", instance="a", queue="mail", state="parked"}', values: 0x15 2x25}
+      - {series: 'loom_queue_jobs{job="loom", instance="a", queue="sms", state="parked"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: LoomJobsParked, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomJobsParked
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, queue: mail}
+            exp_annotations:
+              summary: The queue mail of loom has parked jobs.
+              description: Run loom jobs list --state parked, which shows their errors. Deploy a fix, and they continue.
+
+  - name: LoomJobsWithoutWorker
+    interval: 4m
+    input_series:
+      - {series: 'loom_queue_jobs_without_worker{job="loom", instance="a", queue="mail"}', values: 0x15 2x25}
+      - {series: 'loom_queue_jobs_without_worker{job="loom", instance="a", queue="sms"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: LoomJobsWithoutWorker, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomJobsWithoutWorker
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, queue: mail}
+            exp_annotations:
+              summary: The queue mail of loom has jobs and no worker for them.
+              description: Run loom jobs status. Check the queue's name, and start a worker that has handlers for their kinds.
+
   - name: LoomJobsNotTaken
     interval: 4m
     input_series:

@@ -206,6 +206,30 @@ groups:
           summary: The queue {{ $labels.queue }} of {{ $labels.job }} has dead jobs.
           description: Run loom jobs list --state dead, which shows their errors. Retry or purge them.
 
+      - alert: LoomJobsAwaitUndo
+        expr: max by (job, queue) (loom_queue_jobs_awaiting_undo) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A dead job of the queue {{ $labels.queue }} of {{ $labels.job }} has left its work half done.
+          description: Its undo or clean-up is not done. Run loom jobs list --state dead. Fix the cause and retry the job.
+
+      - alert: LoomJobsParked
+        expr: max by (job, queue) (loom_queue_jobs{state="parked"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The queue {{ $labels.queue }} of {{ $labels.job }} has parked jobs.
+          description: Run loom jobs list --state parked, which shows their errors. Deploy a fix, and they continue.
+
+      - alert: LoomJobsWithoutWorker
+        expr: min by (job, queue) (loom_queue_jobs_without_worker) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The queue {{ $labels.queue }} of {{ $labels.job }} has jobs and no worker for them.
+          description: Run loom jobs status. Check the queue's name, and start a worker that has handlers for their kinds.
+
       - alert: LoomJobsNotTaken
         expr: min by (job, queue) (loom_queue_stalled_seconds) > 300
         for: 5m

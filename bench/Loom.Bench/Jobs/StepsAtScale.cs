@@ -80,7 +80,7 @@ internal static class StepsAtScale
             await jobs.EnqueueManyAsync(some, i => JobShapes.Options with { Id = $"{i}" }, token);
             await JobLoad.UntilAsync(
                 "the jobs to wait",
-                async () => await JobsNode.CountAsync(store, jobs.Keys.Parked.All) > some[^1],
+                async () => await JobsNode.CountAsync(store, jobs.Keys.Later.All) > some[^1],
                 token
             );
         }

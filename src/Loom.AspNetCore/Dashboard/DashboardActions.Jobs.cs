@@ -52,7 +52,7 @@ internal sealed partial class DashboardActions
             ),
             "cancel-all" => await PlanAllAsync(
                 call,
-                [JobState.Waiting, JobState.Running],
+                [JobState.Waiting, JobState.Running, JobState.Parked],
                 "are cancelled with their open children. Their steps are undone.",
                 queue.CancelAllAsync
             ),
@@ -160,10 +160,10 @@ internal sealed partial class DashboardActions
         job.Record switch
         {
             { State: JobState.Running or JobState.Done } => throw Conflict(
-                $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting, dead or cancelled job can be retried."
+                $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting, parked, dead or cancelled job can be retried."
             ),
             { Kind: null } => throw Conflict($"The record of the job {job.Id} cannot be read."),
-            { IsOpen: true, Unread: not null } =>
+            { IsParked: true } =>
                 "The workers try the parked job again. Without a fixed version, it is parked once more.",
             { IsOpen: true } =>
                 "The job is due at once, and so is the next attempt of a step or an undo. A sleep, or a wait for a signal or a child, goes on.",

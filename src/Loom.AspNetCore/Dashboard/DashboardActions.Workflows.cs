@@ -48,7 +48,7 @@ internal sealed partial class DashboardActions
     }
 
     private static string EffectOfSkip(StoredJob job) =>
-        job.Record is { State: JobState.Dead, EndsAs: not null, ParentData: null }
+        job.Record is { State: JobState.Dead, UndoError: not null, ParentData: null }
             ? "The undo that has failed counts as done, so do it by hand first. The undos of the earlier steps then run."
             : throw Conflict($"The job {job.Id} has no failed undo of its own. For a child, use the topmost job.");
 

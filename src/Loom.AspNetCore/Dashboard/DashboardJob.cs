@@ -28,6 +28,7 @@ internal static class DashboardJob
         response["parent"] = job.Info.ParentId;
         response["parentQueue"] = DashboardJobs.Cut(job.Info.ParentQueue);
         response["awaitsUndo"] = stored.Record.AwaitsUndo;
+        response["undoFailed"] = stored.Record is { State: JobState.Dead, UndoError: not null };
         response["payload"] = Value(job.Payload);
         response["progress"] = Value(job.Progress);
         response["result"] = Value(job.Result);

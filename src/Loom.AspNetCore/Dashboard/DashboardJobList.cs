@@ -54,7 +54,7 @@ internal static class DashboardJobList
             State = Enum.GetValues<JobState>()
                 .Cast<JobState?>()
                 .FirstOrDefault(one => DashboardJobs.Text(one) == Given("state"))
-                ?? throw DashboardRefusal.Wrong("The state must be running, waiting, dead, cancelled or done."),
+                ?? throw DashboardRefusal.Wrong("The state must be running, waiting, parked, dead, cancelled or done."),
             IdPrefix = call.Text("prefix"),
             Kind = Given("jobKind"),
             OrderOrConcurrencyKey = Given("key"),

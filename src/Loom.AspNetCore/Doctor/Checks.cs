@@ -466,6 +466,27 @@ internal static class Checks
         "Read their errors: loom jobs list QUEUE --state dead. Fix the cause, and use loom jobs retry, which begins an undone job anew. Or forget them: loom jobs purge QUEUE --state dead."
     );
 
+    public static readonly Check JobsAwaitUndo = Add(
+        "jobs-await-undo",
+        "A dead job has left its work half done",
+        "Its undo or its clean-up has failed, or has not run. What the job has done, such as a payment, is still in effect. The store keeps the job until a person decides.",
+        "Read the errors: loom jobs list QUEUE --state dead. Fix the cause, and use loom jobs retry. If you have done a failed undo by hand, use loom jobs skip-undo."
+    );
+
+    public static readonly Check JobsParked = Add(
+        "jobs-parked",
+        "A queue has parked jobs",
+        "The workflow of these jobs has a bug, or their data cannot be read. Nothing is undone, and they do not continue until the application is fixed.",
+        "Read their errors: loom jobs list QUEUE --state parked. Deploy a fix, and the jobs continue by themselves."
+    );
+
+    public static readonly Check JobsWithoutWorker = Add(
+        "jobs-without-worker",
+        "A queue has jobs and no worker for them",
+        "No process that is running takes these jobs, so neither their timers nor their undos run. The name of the queue may be misspelled, or a handler may have been removed.",
+        "Compare loom jobs list QUEUE with loom jobs status --workers. Start a worker that has handlers for these kinds, or cancel the jobs. If the workers are meant to be off, pause the queue."
+    );
+
     public static readonly Check JobsNotTaken = Add(
         "jobs-not-taken",
         "No worker takes the jobs of a queue",

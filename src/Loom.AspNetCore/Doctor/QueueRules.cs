@@ -3,7 +3,7 @@ using Loom.Jobs;
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>
-/// Finds job queues that have dead jobs, are not being worked on, or are paused, on the asked member's replica.
+/// Finds job queues that have dead or parked jobs, are not being worked on, or are paused, on the asked member's replica.
 /// </summary>
 internal static class QueueRules
 {
@@ -12,6 +12,29 @@ internal static class QueueRules
         if (queue.Dead > 0)
         {
             yield return Checks.JobsDead.Warning($"The queue {queue.Name} has {Words.Count(queue.Dead, "dead job")}.");
+        }
+
+        if (queue.AwaitingUndo > 0)
+        {
+            yield return Checks.JobsAwaitUndo.Warning(
+                $"The queue {queue.Name} has {Words.Count(queue.AwaitingUndo, "dead job")} whose undo or clean-up is not done."
+            );
+        }
+
+        if (queue.Parked > 0)
+        {
+            yield return Checks.JobsParked.Warning(
+                $"The queue {queue.Name} has {Words.Count(queue.Parked, "parked job")}."
+            );
+        }
+
+        if (queue.WithoutWorker > 0)
+        {
+            yield return Checks.JobsWithoutWorker.Warning(
+                queue.KindsWithoutWorker is { } kinds
+                    ? $"The queue {queue.Name} has jobs of kinds that none of its workers takes: {kinds}."
+                    : $"The queue {queue.Name} has {Words.Count(queue.WithoutWorker, "open job")} and no worker."
+            );
         }
 
         if (queue.StalledSeconds >= QueueReport.StalledTooLong)

@@ -4,7 +4,7 @@ using Loom.Jobs;
 namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
-/// Writes the gauges of the job queues, seven series for each queue. Every member reports them, whether it has a worker
+/// Writes the gauges of the job queues, ten series for each queue. Every member reports them, whether it has a worker
 /// or not.
 /// </summary>
 internal static class QueueMetrics
@@ -23,11 +23,18 @@ internal static class QueueMetrics
                 text.Sample("loom_queue_jobs", jobs, ("queue", queue.Name), ("state", state));
             Sample("waiting", queue.Waiting);
             Sample("running", queue.Running);
+            Sample("parked", queue.Parked);
             Sample("done", queue.Done);
             Sample("dead", queue.Dead);
             Sample("cancelled", queue.Cancelled);
         }
 
+        Gauge("loom_queue_jobs_awaiting_undo", "Dead jobs whose undo or clean-up has failed, or has not run.", queue =>
+            queue.AwaitingUndo
+        );
+        Gauge("loom_queue_jobs_without_worker", "Open jobs that no living worker takes; 0 during a pause.", queue =>
+            queue.WithoutWorker
+        );
         Gauge("loom_queue_paused", "1: no worker begins a job of the queue.", queue => queue.IsPaused ? 1 : 0);
         Gauge(
             "loom_queue_stalled_seconds",

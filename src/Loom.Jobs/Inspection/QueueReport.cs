@@ -14,6 +14,17 @@ internal sealed record QueueReport
 
     public long Running { get; set; }
 
+    public long Parked { get; set; }
+
+    /// <summary>How many of the dead jobs have an undo or a clean-up that has failed, or has not run.</summary>
+    public long AwaitingUndo { get; set; }
+
+    /// <inheritdoc cref="UnservedJobs.Count"/>
+    public long WithoutWorker { get; set; }
+
+    /// <inheritdoc cref="UnservedJobs.Kinds"/>
+    public string? KindsWithoutWorker { get; set; }
+
     public long Done { get; set; }
 
     public long Dead { get; set; }

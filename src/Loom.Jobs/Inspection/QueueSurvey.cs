@@ -65,11 +65,16 @@ internal static class QueueSurvey
     {
         JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
         bool isIdle = status is { Waiting: > 0, Running: 0, IsPaused: false, RateLimit: null };
+        UnservedJobs unserved = await UnservedJobs.ReadAsync(queue, status, token).ConfigureAwait(false);
         return new QueueReport
         {
             Name = queue.Name,
             Waiting = status.Waiting,
             Running = status.Running,
+            Parked = status.Parked,
+            AwaitingUndo = store.Range(new(queue.Keys.AwaitsUndo.All) { CountOnly = true }).TotalCount,
+            WithoutWorker = unserved.Count,
+            KindsWithoutWorker = unserved.Kinds,
             Done = status.Done,
             Dead = status.Dead,
             Cancelled = status.Cancelled,
@@ -81,23 +86,23 @@ internal static class QueueSurvey
 
     /// <summary>
     /// Returns for how many seconds the longest waiting job of a queue has been due, going by a sample of its jobs. The
-    /// sample includes delayed jobs in <see cref="JobKeys.Parked"/>, because without a worker no timer fires, and a due
+    /// sample includes delayed jobs in <see cref="JobKeys.Later"/>, because without a worker no timer fires, and a due
     /// job stays there.
     /// </summary>
     private static double LongestDue(ILoomLocalStore store, JobKeys keys)
     {
         DateTimeOffset now = store.Time.GetUtcNow();
-        IEnumerable<KeyValue> parked = store
+        IEnumerable<KeyValue> later = store
             .Range(new(keys.Timer.All) { Limit = Sample, KeysOnly = true })
             .KeyValues.Select(pair =>
-                keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Parked[timer.Id]) : null
+                keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Later[timer.Id]) : null
             )
             .OfType<KeyValue>();
         JobRecord[] records =
         [
             .. store
                 .Range(new(keys.Ready.All) { Limit = Sample })
-                .KeyValues.Concat(parked)
+                .KeyValues.Concat(later)
                 .Select(pair => JobRecord.Read(pair.Value)),
         ];
 

@@ -30,7 +30,7 @@ public sealed record JobFilter
     /// with that prefix.
     /// </summary>
     internal bool Matches(JobRecord job) =>
-        (State ?? job.State) == job.State
+        (State is null || State == job.ShownState)
         && (Kind ?? job.Kind) == job.Kind
         && (
             OrderOrConcurrencyKey is null
@@ -39,6 +39,9 @@ public sealed record JobFilter
         )
         && (
             ErrorContains is null
-            || $"{job.UndoError}\n{job.Error}".Contains(ErrorContains, StringComparison.OrdinalIgnoreCase)
+            || $"{(job.IsParked ? job.Unread : null)}\n{job.UndoError}\n{job.Error}".Contains(
+                ErrorContains,
+                StringComparison.OrdinalIgnoreCase
+            )
         );
 }

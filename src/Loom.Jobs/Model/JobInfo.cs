@@ -81,13 +81,6 @@ public sealed record JobInfo
     /// </summary>
     public string? Error { get; init; }
 
-    /// <summary>
-    /// Whether the last worker could not run the job, because its workflow has a bug or cannot read its data.
-    /// <see cref="Error"/> says why. Nothing is undone: each process that starts tries the job once, so the job
-    /// continues when you deploy a fix.
-    /// </summary>
-    public bool IsParked { get; init; }
-
     /// <summary>The last ten attempts that failed or were lost with their worker, oldest first.</summary>
     public IReadOnlyList<JobFailure> Failures
     {

@@ -36,7 +36,8 @@ internal sealed class JobKeys
         Live = new(root + "/live/");
         Ready = new(root + "/live/job/");
         Running = new(root + "/live/claim/") { State = JobState.Running };
-        Parked = new(root + "/parked/");
+        Parked = new(root + "/live/parked/") { State = JobState.Parked };
+        Later = new(root + "/later/");
         Done = new(root + "/done/") { State = JobState.Done };
         Dead = new(root + "/dead/") { State = JobState.Dead };
         Cancelled = new(root + "/cancelled/") { State = JobState.Cancelled };
@@ -61,10 +62,18 @@ internal sealed class JobKeys
 
     /// <summary>
     /// The key prefix of the jobs that wait for a later time, a signal or a child. Workers do not watch it, so these
-    /// jobs cost them nothing. It has nothing to do with <see cref="JobInfo.IsParked"/>, which means that a workflow
-    /// has a bug.
+    /// jobs cost them nothing.
+    /// </summary>
+    public Family Later { get; }
+
+    /// <summary>
+    /// The key prefix of the jobs that their last worker could not run. Workers treat them as ready, so that each new
+    /// process tries them once (rule J14).
     /// </summary>
     public Family Parked { get; }
+
+    /// <summary>The key prefix that has a mark for each dead job that awaits an undo, so that they can be counted.</summary>
+    public Family AwaitsUndo => field ??= new(root + "/awaits-undo/");
 
     public Family Done { get; }
 
@@ -97,7 +106,7 @@ internal sealed class JobKeys
     public Family Worker => field ??= new(root + "/live/worker/");
 
     /// <summary>
-    /// The key prefix that has a mark for each order key whose first job waits in <see cref="Parked"/>. Workers do not
+    /// The key prefix that has a mark for each order key whose first job waits in <see cref="Later"/>. Workers do not
     /// see that job, and would otherwise start the second one (rule J7).
     /// </summary>
     public Family Order => field ??= new(root + "/live/order/");
@@ -145,7 +154,7 @@ internal sealed class JobKeys
     public static void CheckId(string id, string parameter)
     {
         ArgumentNullException.ThrowIfNull(id, parameter);
-        if (id.Length is 0 or > MaxIdLength || id.Any(char.IsControl))
+        if (!IsId(id))
         {
             throw new ArgumentException(
                 $"An id, a key or the name of a step must have 1 to {MaxIdLength} characters, and no control character. Nothing was written.",
@@ -168,6 +177,8 @@ internal sealed class JobKeys
         }
     }
 
+    public static bool IsId(string id) => id.Length is > 0 and <= MaxIdLength && !id.Any(char.IsControl);
+
     public static bool IsName(string name) =>
         name.Length is > 0 and <= MaxNameLength && !name.Any(c => c == '/' || char.IsControl(c));
 
@@ -177,14 +188,26 @@ internal sealed class JobKeys
     /// </summary>
     public Family[] FoldersOf(string id) =>
         ParentOf(id) is null
-            ? [Ready, Running, Parked, Done, Dead, Cancelled]
-            : [Ready, Running, Parked, Done, FailedChild];
+            ? [Ready, Running, Later, Parked, Done, Dead, Cancelled]
+            : [Ready, Running, Later, Parked, Done, FailedChild];
+
+    /// <summary>Returns the key prefix of the job that a watched key stands for, or null if it is no job's record.</summary>
+    public Family? LiveFolderOf(ReadOnlyMemory<byte> key) =>
+        key switch
+        {
+            _ when Ready.Has(key) => Ready,
+            _ when Running.Has(key) => Running,
+            _ when Parked.Has(key) => Parked,
+            _ => null,
+        };
 
     /// <summary>
     /// Returns the key prefixes of the jobs in a state, or in any state if it is null. Failed children are left out.
     /// </summary>
     public Family[] FoldersOf(JobState? state) =>
-        Array.FindAll([Ready, Running, Parked, Done, Dead, Cancelled], one => state is null || one.State == state);
+        Array.FindAll([Ready, Running, Later, Parked, Done, Dead, Cancelled], one =>
+            state is null || one.State == state
+        );
 
     /// <summary>
     /// Returns the key prefix under which a job keeps a large payload, its progress, its journal of steps and its
@@ -248,10 +271,17 @@ internal sealed class JobKeys
 
     /// <summary>Returns conditions that hold while no job with this id is waiting or running.</summary>
     public Compare[] IsNotOpen(string id) =>
-        [Conditions.Missing(Ready[id]), Conditions.Missing(Running[id]), Conditions.Missing(Parked[id])];
+        [
+            Conditions.Missing(Ready[id]),
+            Conditions.Missing(Running[id]),
+            Conditions.Missing(Later[id]),
+            Conditions.Missing(Parked[id]),
+        ];
 
     /// <summary>Returns the key prefix of a job's journal, which records its steps, waits and children.</summary>
     public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
+
+    public static Family StepsOfParent(JobRecord child) => new(child.ParentData + "steps/");
 
     public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];
 

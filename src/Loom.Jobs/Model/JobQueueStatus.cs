@@ -12,6 +12,9 @@ public sealed record JobQueueStatus
     /// <summary>The number of jobs that are running.</summary>
     public long Running { get; init; }
 
+    /// <summary>The number of jobs that wait for a fix of the application (<see cref="JobState.Parked"/>).</summary>
+    public long Parked { get; init; }
+
     /// <summary>The number of completed jobs that the store still keeps.</summary>
     public long Done { get; init; }
 

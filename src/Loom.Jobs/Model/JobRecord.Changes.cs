@@ -45,7 +45,7 @@ internal sealed partial record JobRecord
     public bool AwaitsUndo => State == JobState.Dead && (HasUndo || EndsAs is not null);
 
     /// <summary>
-    /// When a delayed or suspended job must move from <see cref="JobKeys.Parked"/> to the ready jobs that workers
+    /// When a delayed or suspended job must move from <see cref="JobKeys.Later"/> to the ready jobs that workers
     /// watch, or null if only a signal or a child can wake it.
     /// </summary>
     public DateTimeOffset? ReleaseAt
@@ -68,6 +68,11 @@ internal sealed partial record JobRecord
     /// </summary>
     private bool IsReleasedOnTime => WaitsFor is not null || (OrderKey is not null && Turn == 0);
 
+    public bool IsParked => State == JobState.Waiting && Unread is not null;
+
+    /// <summary>The state that callers see, and by which they filter.</summary>
+    public JobState ShownState => IsParked ? JobState.Parked : State;
+
     /// <summary>Whether a sender may append a signal to the job without changing its record.</summary>
     public bool IsMailboxOpen => HasMailbox && IsOpen && EndsAs is null;
 
@@ -75,14 +80,14 @@ internal sealed partial record JobRecord
         text.Length <= maxLength ? text : text[..maxLength];
 
     /// <summary>
-    /// Returns whether the job is not due soon, and so is stored under <see cref="JobKeys.Parked"/>, which workers do
+    /// Returns whether the job is not due soon, and so is stored under <see cref="JobKeys.Later"/>, which workers do
     /// not watch.
     /// </summary>
     /// <remarks>
     /// A job that has joined the jobs of its order key may move there only if it has run. It is then the first of them,
     /// and a mark can hold its place (rule J7).
     /// </remarks>
-    public bool IsParked(DateTimeOffset now) =>
+    public bool IsDueLater(DateTimeOffset now) =>
         State == JobState.Waiting
         && DueAt - now > (IsReleasedOnTime ? TimeSpan.Zero : 2 * ReleaseLeadTime)
         && this is not { OrderKey: not null, Turn: > 0, Worker: null };
@@ -307,6 +312,8 @@ internal sealed partial record JobRecord
             WokenAt = now,
             DeadlineAt = DeadlineAt > now ? DeadlineAt : now + TimeAllowed,
             EndedAt = null,
+            Unread = null,
+            CheckChildrenAt = null,
             ExpiresAt = null,
         };
 

@@ -18,6 +18,7 @@ internal sealed partial record JobRecord
     /// <summary>The due time of a job that only a signal or a child can wake.</summary>
     public static readonly DateTimeOffset Never = DateTimeOffset.MaxValue;
 
+    /// <summary>The job's state. A parked job is Waiting here, because workers may claim it (see <see cref="ShownState"/>).</summary>
     public JobState State { get; set; }
 
     /// <summary>The name that chooses the handler, or null if the stored bytes could not be read.</summary>
@@ -143,6 +144,12 @@ internal sealed partial record JobRecord
     /// <summary>When a worker last claimed the job.</summary>
     public DateTimeOffset? ClaimedAt { get; set; }
 
+    /// <summary>
+    /// When a worker must check whether the children of this stopped job still have workers, or null if the job waits
+    /// for none (see <see cref="StrandedChildren"/>).
+    /// </summary>
+    public DateTimeOffset? CheckChildrenAt { get; set; }
+
     public JobTermination Termination { get; set; }
 
     /// <summary>Whether the job was stopped only because one of its ancestors was.</summary>
@@ -258,7 +265,7 @@ internal sealed partial record JobRecord
         {
             Queue = queue,
             Id = id,
-            State = State,
+            State = ShownState,
             Kind = Kind,
             OrderKey = OrderKey,
             ConcurrencyKey = ConcurrencyKey,
@@ -274,7 +281,6 @@ internal sealed partial record JobRecord
             WaitDescription = DueAt is null ? null : WaitsFor,
             EndsAs = EndsAs,
             IsUndone = IsUndone,
-            IsParked = Unread is not null && IsOpen,
             Worker = Worker,
             Error = ErrorToShow(),
             Failures = ReadFailures(),
@@ -340,12 +346,13 @@ internal sealed partial record JobRecord
         job.Termination = (JobTermination)fields.Of((int)job.Termination);
         job.IsStoppedByParent = fields.Of(job.IsStoppedByParent);
         job.StopKeys = fields.Of(job.StopKeys);
+        job.CheckChildrenAt = fields.Of(job.CheckChildrenAt);
         job.Causes = fields.Of(job.Causes);
     }
 
     private string? ErrorToShow()
     {
-        if (Unread is not null && IsOpen)
+        if (IsParked)
         {
             return Unread;
         }

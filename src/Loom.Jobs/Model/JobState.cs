@@ -27,4 +27,11 @@ public enum JobState
     /// The job was cancelled. The store deletes it after <see cref="JobWorkerOptions.DeadRetention"/>.
     /// </summary>
     Cancelled = 4,
+
+    /// <summary>
+    /// The last worker could not run the job, because its workflow has a bug or cannot read its data.
+    /// <see cref="JobInfo.Error"/> says why. The job has not ended, and nothing is undone. Each process that starts tries
+    /// it once, so it continues when you deploy a fix.
+    /// </summary>
+    Parked = 5,
 }

@@ -20,6 +20,8 @@ public sealed record JobWorkerInfo
     /// <summary>The kinds of job that the worker takes, or null if it takes all.</summary>
     public IReadOnlyList<string>? Kinds { get; init; }
 
+    internal bool Takes(string? kind) => Kinds is null || Kinds.Contains(kind);
+
     /// <summary>
     /// Deserializes the value of a worker's key. If no worker wrote that value, it returns a worker with an empty name.
     /// </summary>

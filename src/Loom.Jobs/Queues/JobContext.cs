@@ -238,7 +238,7 @@ public sealed partial class JobContext
     }
 
     /// <summary>
-    /// Ends this attempt without counting it. The job runs again after the delay, and keeps its progress.
+    /// Ends this attempt without a failure. The job runs again after the delay, with its progress and all its attempts.
     /// </summary>
     /// <param name="delay">How long the job waits, from zero to 100 years.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>

@@ -16,12 +16,12 @@ public sealed partial class JobQueue
     internal Task<bool> ChangeAsync(string id, Func<JobRecord, JobRecord?> change, CancellationToken token) =>
         ChangeAsync(id, job => job is null ? null : MoveOf(job, change(job.Record)), token);
 
-    private async Task<bool> ChangeAsync(string id, Func<StoredJob?, List<Operation>?> change, CancellationToken token)
+    internal async Task<bool> ChangeAsync(string id, Func<StoredJob?, List<Operation>?> change, CancellationToken token)
     {
         JobKeys.CheckId(id, nameof(id));
         for (int tries = 0; tries < MaxTries; tries++)
         {
-            (StoredJob? job, _, _) = await Reads.JobAsync(id, [], token).ConfigureAwait(false);
+            StoredJob? job = await ReadJobAsync(id, token).ConfigureAwait(false);
             if (change(job) is not { } writes)
             {
                 return false;
@@ -51,10 +51,34 @@ public sealed partial class JobQueue
             return new NestedOperation(new([], change(job), []));
         });
 
+    /// <summary>Reads a job in order to change it, and checks the parent that it names (rule J15).</summary>
+    private async ValueTask<StoredJob?> ReadJobAsync(string id, CancellationToken token)
+    {
+        (StoredJob? job, _, _) = await Reads.JobAsync(id, [], token).ConfigureAwait(false);
+        return await ParentLink.CheckedAsync(run, Keys, job, token).ConfigureAwait(false);
+    }
+
     private async ValueTask<StoredJob?> ReadJobAsync(Reader reader, string id)
     {
         IEnumerable<byte[]> places = Keys.FoldersOf(id).Select(folder => folder[id]);
-        return StoredJob.Of(Keys, id, await reader.GetManyAsync(places).ConfigureAwait(false));
+        StoredJob? job = StoredJob.Of(Keys, id, await reader.GetManyAsync(places).ConfigureAwait(false));
+        return await ParentLink.CheckedAsync(ReadParentAsync, Keys, job, default).ConfigureAwait(false);
+
+        // The parent changes often, but not in whether it has called this child. So the commit need not depend on it.
+        async ValueTask<TransactionResult> ReadParentAsync(Transaction reads, CancellationToken token)
+        {
+            RangeQuery[] queries = [.. reads.Success.Cast<RangeOperation>().Select(read => read.Query)];
+            RangeResult[] results = await reader
+                .Unprotected()
+                .RangesAsync(queries, ReadConsistency.Local, token)
+                .ConfigureAwait(false);
+            return new()
+            {
+                Revision = results[0].Revision,
+                Succeeded = true,
+                Results = results,
+            };
+        }
     }
 
     private List<Operation>? MoveOf(StoredJob job, JobRecord? next) =>

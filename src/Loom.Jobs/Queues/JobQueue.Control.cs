@@ -4,7 +4,7 @@ namespace Loom.Jobs;
 public sealed partial class JobQueue
 {
     /// <summary>
-    /// Runs a waiting, dead or cancelled job as soon as possible. A dead or cancelled job gets all its attempts again,
+    /// Runs a waiting, parked, dead or cancelled job as soon as possible. A dead or cancelled job gets all its attempts again,
     /// and continues after its last finished step.
     /// </summary>
     /// <returns>False if the job is unknown, running or done. Nothing has changed then.</returns>
@@ -247,7 +247,7 @@ public sealed partial class JobQueue
 
         // A job that has changed since it was listed may still match the filter, so it is read again.
         async Task<bool> OneAsync(StoredJob job) =>
-            change(job) is { } writes
+            change(await ParentLink.CheckedAsync(run, Keys, job, token).ConfigureAwait(false)) is { } writes
             && (
                 (await Shared.RunAsync(new([job.Unchanged], writes, [])).ConfigureAwait(false)).Succeeded
                 || await ChangeAsync(

@@ -116,7 +116,7 @@ public sealed partial class JobQueue
     {
         for (int tries = 0; tries < MaxTries; tries++)
         {
-            (StoredJob? job, _, _) = await Reads.JobAsync(sending.JobId, [], token).ConfigureAwait(false);
+            StoredJob? job = await ReadJobAsync(sending.JobId, token).ConfigureAwait(false);
             SignalAppend? append = await ReadMailboxAsync(sending, job, ReadAsync).ConfigureAwait(false);
             if (append is { IsDuplicate: true })
             {

@@ -18,7 +18,12 @@ public sealed partial class JobQueue
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <returns>False if the job is unknown, or has ended and owes no undo. Nothing has changed then.</returns>
     public Task<bool> TerminateAsync(string id, bool undo, CancellationToken cancellationToken = default) =>
-        TerminateAsync(id, nonce: null, undo ? JobTermination.WithUndo : JobTermination.WithoutUndo, cancellationToken);
+        TerminateAsync(
+            id,
+            isChild: null,
+            undo ? JobTermination.WithUndo : JobTermination.WithoutUndo,
+            cancellationToken
+        );
 
     /// <summary>
     /// Stops the open children of a stopped job. Children that the job has called to clean up keep running, unless the
@@ -50,20 +55,59 @@ public sealed partial class JobQueue
 
         async Task StopAsync(StepRecord entry)
         {
-            JobQueue queue = entry.Queue == Name ? this : new JobQueue(run, entry.Queue!, time);
-            string childId = id + JobKeys.ChildSeparator + entry.Name;
-            JobRecord child = JobRecord.Read(entry.Child);
+            if (ChildOf(id, parent, entry) is not var (queue, childId, isChild))
+            {
+                return;
+            }
+
             if (parent.Termination != JobTermination.None)
             {
-                await queue.TerminateAsync(childId, child.Nonce, parent.Termination, token).ConfigureAwait(false);
+                await queue.TerminateAsync(childId, isChild, parent.Termination, token).ConfigureAwait(false);
             }
             else
             {
                 JobRecord? Stopped(JobRecord job) =>
-                    job is { IsOpen: true, EndsAs: null } && job.Nonce == child.Nonce ? job.StoppedByParent() : null;
+                    job is { IsOpen: true, EndsAs: null } && isChild(job)
+                        ? job.StoppedByParent() with
+                        {
+                            WokenAt = time.GetUtcNow(),
+                        }
+                        : null;
                 await queue.ChangeAsync(childId, Stopped, token).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>
+    /// Returns where the child is that an entry of a job's journal stands for, or null if the entry names no valid job.
+    /// A journal can be forged, so the caller may change only a record that passes <c>IsChild</c> (rule J15).
+    /// </summary>
+    internal (JobQueue Queue, string Id, Predicate<JobRecord> IsChild)? ChildOf(
+        string id,
+        JobRecord parent,
+        StepRecord entry
+    )
+    {
+        string childId = id + JobKeys.ChildSeparator + entry.Name;
+        if (entry.Queue is null || !JobKeys.IsName(entry.Queue) || !JobKeys.IsId(childId))
+        {
+            return null;
+        }
+
+        JobQueue queue = entry.Queue == Name ? this : new JobQueue(run, entry.Queue, time);
+        long nonce = JobRecord.Read(entry.Child).Nonce;
+        return (queue, childId, job => job.Nonce == nonce && ParentLink.Names(job, Keys, parent));
+    }
+
+    /// <summary>
+    /// Returns the writes that store a new record for a job that may be running. Only its worker knows whether it has
+    /// steps, so the store chooses the branch.
+    /// </summary>
+    internal List<Operation> Seize(StoredJob job, JobRecord next)
+    {
+        Compare hasNoSteps = Conditions.ModRevision(Keys.StepsOf(next).All) < 1;
+        List<Operation> withSteps = MoveOf(job, next with { HasSteps = true, HasProgress = true })!;
+        return [new NestedOperation(new([hasNoSteps], MoveOf(job, next with { HasProgress = true })!, withSteps))];
     }
 
     /// <summary>
@@ -83,9 +127,14 @@ public sealed partial class JobQueue
     /// <summary>
     /// Marks a job as ended by force, passes that on to its children, and then ends the job if it needs no undo. The
     /// job ends last, so that a call which fails in between leaves a job that a worker finishes.
-    /// <paramref name="nonce"/> is set only when a parent passes this on to its child.
+    /// <paramref name="isChild"/> is set only when a parent passes this on to its child.
     /// </summary>
-    private async Task<bool> TerminateAsync(string id, long? nonce, JobTermination how, CancellationToken token)
+    private async Task<bool> TerminateAsync(
+        string id,
+        Predicate<JobRecord>? isChild,
+        JobTermination how,
+        CancellationToken token
+    )
     {
         JobRecord? marked = null;
         if (!await ChangeAsync(id, Mark, token).ConfigureAwait(false))
@@ -109,13 +158,13 @@ public sealed partial class JobQueue
         {
             if (
                 job?.Record is not ({ IsOpen: true } or { AwaitsUndo: true, ParentData: null })
-                || job.Record.Nonce != (nonce ?? job.Record.Nonce)
+                || isChild?.Invoke(job.Record) == false
             )
             {
                 return null;
             }
 
-            if (nonce is not null && job.Record.Termination >= how)
+            if (isChild is not null && job.Record.Termination >= how)
             {
                 // The parent has passed this on before. Marking the child again would take it from the worker that
                 // undoes it.
@@ -123,15 +172,12 @@ public sealed partial class JobQueue
                 return [];
             }
 
-            marked = job.Record.Terminated(how, time.GetUtcNow()) with { IsStoppedByParent = nonce is not null };
-
-            // While a job runs, only its worker knows whether it has steps. So the store chooses the branch.
-            Compare hasNoSteps = Conditions.ModRevision(Keys.StepsOf(marked).All) < 1;
-            List<Operation> withSteps = MoveOf(job, marked with { HasSteps = true, HasProgress = true })!;
-            return
-            [
-                new NestedOperation(new([hasNoSteps], MoveOf(job, marked with { HasProgress = true })!, withSteps)),
-            ];
+            marked = job.Record.Terminated(how, time.GetUtcNow()) with
+            {
+                IsStoppedByParent = isChild is not null,
+                WokenAt = time.GetUtcNow(),
+            };
+            return Seize(job, marked);
         }
     }
 }

@@ -145,7 +145,7 @@ public sealed partial class JobQueue
                 }
                 else if (
                     await DetailsAsync(job, cancellationToken).ConfigureAwait(false)
-                    is not { Info.State: JobState.Waiting or JobState.Running }
+                    is not { Info.State: JobState.Waiting or JobState.Running or JobState.Parked }
                         and var ended
                 )
                 {
@@ -234,6 +234,7 @@ public sealed partial class JobQueue
         {
             Waiting = Count(JobState.Waiting),
             Running = Count(JobState.Running),
+            Parked = Count(JobState.Parked),
             Done = Count(JobState.Done),
             Dead = Count(JobState.Dead),
             Cancelled = Count(JobState.Cancelled),

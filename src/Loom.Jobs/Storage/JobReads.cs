@@ -301,7 +301,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     /// Reads one page, and halves it while its values are too large for a response. A key whose value is lost (rule S9)
     /// is returned with an empty value, so that one damaged job does not stop the others.
     /// </summary>
-    private async ValueTask<RangeResult> PageAsync(RangeQuery query, KeyRange[] later, CancellationToken token)
+    public async ValueTask<RangeResult> PageAsync(RangeQuery query, KeyRange[] later, CancellationToken token)
     {
         while (true)
         {

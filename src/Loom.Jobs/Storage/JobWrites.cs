@@ -82,6 +82,7 @@ internal static class JobWrites
         Swap(before.Slot, after.Slot, writes);
         Swap(before.Stop, after.Stop, writes);
         Swap(before.Mailbox, after.Mailbox, writes);
+        Swap(before.Undo, after.Undo, writes);
         if (from is not null && !MayHaveChildrenToStop(from.Record) && MayHaveChildrenToStop(to))
         {
             // With this wake key any worker stops the children, even if no worker is free to run the job itself
@@ -169,7 +170,8 @@ internal static class JobWrites
     private static JobKeys.Family FolderOf(JobKeys keys, string id, JobRecord job, DateTimeOffset now) =>
         job.State switch
         {
-            JobState.Waiting => job.IsParked(now) ? keys.Parked : keys.Ready,
+            JobState.Waiting when job.IsParked => keys.Parked,
+            JobState.Waiting => job.IsDueLater(now) ? keys.Later : keys.Ready,
             JobState.Running => keys.Running,
             JobState.Done => keys.Done,
             _ when JobKeys.ParentOf(id) is not null => keys.FailedChild,
@@ -211,11 +213,11 @@ internal static class JobWrites
             writes.Add(keys.Wake.Put(id + '\t'));
         }
 
-        if (ended is { ParentData: { } data, ParentQueue: { } queue } && JobKeys.ParentOf(id) is { } parent)
+        if (ended is { ParentData: not null, ParentQueue: { } queue } && JobKeys.ParentOf(id) is { } parent)
         {
             // These writes depend on no read of the parent, so children that end together do not conflict (rule J11).
             string name = id[(parent.Length + JobKeys.ChildSeparator.Length)..];
-            writes.Add(new JobKeys.Family(data + "steps/").Put(StepEntries.Outcome + name, ended.ToBytes()));
+            writes.Add(JobKeys.StepsOfParent(ended).Put(StepEntries.Outcome + name, ended.ToBytes()));
             writes.Add((queue == keys.Queue ? keys : new JobKeys(queue)).Wake.Put($"{parent}\t{name}"));
         }
         else if (ended is { State: JobState.Done, HasSteps: false } && (open.HasPayload || ended.HasProgress))
@@ -243,9 +245,17 @@ internal static class JobWrites
 
     /// <summary>
     /// The keys without a value that must exist beside a job's record: its timer, the marks that hold its order key and
-    /// its concurrency key, and the marks that it is being stopped or takes signals. Each is null if it is not needed.
+    /// its concurrency key, and the marks that it is being stopped, takes signals or awaits an undo.
+    /// Each is null if it is not needed.
     /// </summary>
-    private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot, byte[]? Stop, byte[]? Mailbox)
+    private readonly record struct Marks(
+        byte[]? Timer,
+        byte[]? Order,
+        byte[]? Slot,
+        byte[]? Stop,
+        byte[]? Mailbox,
+        byte[]? Undo
+    )
     {
         public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Family? folder)
         {
@@ -254,23 +264,24 @@ internal static class JobWrites
                 return default;
             }
 
-            bool isParked = folder == keys.Parked;
+            bool isLater = folder == keys.Later;
             return new(
-                TimeOfTimer(job, isParked) is { } time
-                    ? keys.TimerAt(time, id, isParked && job is { OrderKey: not null, Turn: 0 } ? job.Sequence : null)
+                TimeOfTimer(job, isLater) is { } time
+                    ? keys.TimerAt(time, id, isLater && job is { OrderKey: not null, Turn: 0 } ? job.Sequence : null)
                     : null,
-                isParked && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
+                isLater && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
                 job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null,
                 job is { IsOpen: true, EndsAs: not null } ? KeyText.Bytes(keys.StopKeyOf(job)) : null,
-                job.IsMailboxOpen ? keys.MailboxKeyOf(job) : null
+                job.IsMailboxOpen ? keys.MailboxKeyOf(job) : null,
+                folder == keys.Dead && job.AwaitsUndo ? keys.AwaitsUndo[id] : null
             );
         }
 
         /// <summary>
         /// Returns when a worker must next check a job: when it expires, when it must move to the ready jobs, or at its
-        /// deadline. It returns null if there is no such time.
+        /// deadline or the next check of its children. It returns null if there is no such time.
         /// </summary>
-        private static DateTimeOffset? TimeOfTimer(JobRecord job, bool isParked)
+        private static DateTimeOffset? TimeOfTimer(JobRecord job, bool isLater)
         {
             if (!job.IsOpen)
             {
@@ -278,7 +289,12 @@ internal static class JobWrites
             }
 
             DateTimeOffset? deadline = job.EndsAs is null ? job.DeadlineAt : null;
-            return isParked && job.ReleaseAt < (deadline ?? JobRecord.Never) ? job.ReleaseAt : deadline;
+            if (isLater && job.EndsAs is not null)
+            {
+                deadline = job.CheckChildrenAt;
+            }
+
+            return isLater && job.ReleaseAt < (deadline ?? JobRecord.Never) ? job.ReleaseAt : deadline;
         }
     }
 }

@@ -36,7 +36,17 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
     public static StoredJob Of(JobKeys keys, JobKeys.Family folder, string id, KeyValue pair)
     {
         JobRecord record = JobRecord.Read(pair.Value);
-        record.State = folder.State ?? (record.State == JobState.Cancelled ? record.State : JobState.Dead);
+        record.State = folder.State switch
+        {
+            JobState.Parked => JobState.Waiting,
+            null => record.State == JobState.Cancelled ? record.State : JobState.Dead,
+            { } state => state,
+        };
+        if (!ParentLink.IsWellFormed(keys, folder, id, record))
+        {
+            record = ParentLink.Removed(record);
+        }
+
         if (record.Turn == 0 && folder == keys.Ready && pair.ModRevision.Number != OwnWrites.Uncommitted)
         {
             record.Turn = pair.ModRevision.Number;

@@ -58,7 +58,7 @@ internal sealed class DemoJobAudit(ILoomStore store)
         while (true)
         {
             JobInfo[] jobs = await queue.ListAsync(null, token).ToArrayAsync(token);
-            int open = jobs.Count(job => job.State is JobState.Waiting or JobState.Running);
+            int open = jobs.Count(job => job.State is JobState.Waiting or JobState.Running or JobState.Parked);
             if (open < fewest)
             {
                 fewest = open;

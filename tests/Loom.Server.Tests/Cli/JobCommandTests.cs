@@ -99,7 +99,7 @@ internal sealed class JobCommandTests
     [Category(Tier.Slow)]
     public async Task A_queue_is_counted_paused_limited_and_purged()
     {
-        // More than one entry of a purge holds, and parked ones among them.
+        // More than one entry of a purge holds, and delayed ones among them.
         JobQueue mail = new(node.Store, "mail");
         await mail.EnqueueManyAsync(Enumerable.Range(0, 150), i =>
             new() { Kind = "Send", Delay = TimeSpan.FromDays(i % 2) }
@@ -117,7 +117,7 @@ internal sealed class JobCommandTests
         Assert.That(
             (await RunAsync("status", "mail", "-o", "json")).Output,
             Does.Contain(
-                """{"queue":"mail","waiting":0,"running":0,"done":0,"dead":0,"cancelled":1,"paused":false,"limit":null,"rate":null}"""
+                """{"queue":"mail","waiting":0,"running":0,"parked":0,"done":0,"dead":0,"cancelled":1,"without_worker":0,"paused":false,"limit":null,"rate":null}"""
             )
         );
         Assert.That(
@@ -248,10 +248,12 @@ internal sealed class JobCommandTests
 
         await using (new RunningWorker(shop, (job, _) => job.RunWorkflowAsync(OrderAsync)))
         {
-            await RunningWorker.UntilAsync(shop, "o", job => job.IsParked);
+            await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Parked);
         }
 
-        Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("(parked)").And.Contain("a bug"));
+        Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("a fixed version").And.Contain("a bug"));
+        Assert.That((await RunAsync("list", "shop", "--state", "parked")).Output, Does.StartWith("shop\to\tparked"));
+        Assert.That((await RunAsync("status", "shop")).Output, Does.StartWith("shop\t0\t0\t1\t0\t0\t0\tno worker"));
         Assert.That(await RunAsync("terminate", "shop", "o", "--no-undo"), Is.EqualTo(new CommandRun(0, "OK\n", "")));
         JobInfo ended = (await shop.GetAsync("o"))!.Info;
         Assert.That((ended.State, ended.IsUndone), Is.EqualTo((JobState.Cancelled, false)));

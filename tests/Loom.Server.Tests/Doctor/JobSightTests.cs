@@ -106,14 +106,14 @@ internal sealed class JobSightTests
     [Test]
     public async Task The_wait_counts_from_the_due_time_and_a_queue_without_a_worker_is_found()
     {
-        // Enqueued ten hours ago, and due since two hours. It is still parked, because no worker has fired its timer.
+        // Enqueued ten hours ago, and due since two hours. It is not ready yet, because no worker has fired its timer.
         JobQueue earlier = new(
             (write, token) => new(store.TransactAsync(write, null, token)),
             "mail",
             new TenHoursAgo()
         );
         await earlier.EnqueueAsync("", new() { Kind = "Send", Delay = TimeSpan.FromHours(8) });
-        await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken"), "--endpoints", url);
+        await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken", "jobs-without-worker"), "--endpoints", url);
 
         await RunUntilAsync(
             new JobQueue(store, "mail"),
@@ -124,6 +124,46 @@ internal sealed class JobSightTests
                 """loom_queue_stalled_seconds{queue="mail"} 0""",
             ]
         );
+    }
+
+    [Test]
+    public async Task Jobs_that_need_a_person_have_a_metric_and_a_finding()
+    {
+        JobQueue shop = new(store, "shop");
+        await shop.EnqueueManyAsync(["bug", "undo", "clean-up"], id => new() { Id = id, Kind = "Order" });
+        await new JobQueue(store, "shpo").EnqueueAsync("", new() { Kind = "Order" });
+
+        await RunUntilAsync(
+            shop,
+            (job, _) => job.RunWorkflowAsync(OrderAsync),
+            [
+                """loom_queue_jobs{queue="shop",state="parked"} 1""",
+                """loom_queue_jobs{queue="shop",state="waiting"} 0""",
+                """loom_queue_jobs_awaiting_undo{queue="shop"} 2""",
+                """loom_queue_jobs_without_worker{queue="shop"} 0""",
+                """loom_queue_jobs_without_worker{queue="shpo"} 1""",
+            ]
+        );
+        await DoctorRun.UntilAsync(
+            run => run.Names("jobs-dead", "jobs-await-undo", "jobs-parked", "jobs-without-worker"),
+            "--endpoints",
+            url
+        );
+
+        static Task RefuseAsync(CancellationToken token) => throw new JobFailedException("refused");
+
+        static async Task OrderAsync(WorkflowContext job)
+        {
+            await job.StepAsync("charge", _ => Task.CompletedTask, RefuseAsync);
+            await (
+                job.Id switch
+                {
+                    "undo" => job.StepAsync("ship", RefuseAsync),
+                    "clean-up" => job.CleanUpAsync("close", () => job.StepAsync("release", RefuseAsync)),
+                    _ => throw new FormatException("a bug"),
+                }
+            );
+        }
     }
 
     [Test]

@@ -48,7 +48,8 @@ internal sealed class JobTests : BrowserTest
         await mail.SetRateLimitAsync(new(100, TimeSpan.FromMinutes(1)));
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs");
-        await Expect(Rows("Queues")).ToContainTextAsync("mailactive, at most 3 at once, at most 100 in 60 s011 dead00");
+        await Expect(Rows("Queues"))
+            .ToContainTextAsync("mailno worker, at most 3 at once, at most 100 in 60 s0101 dead00");
         await Link("1 dead in mail").ClickAsync();
         await Link(@"a/b?c#\xe2\x80\xae").ClickAsync();
         await Expect(Group("Last error")).ToHaveTextAsync("<i>no route</i> at Send()");

@@ -34,11 +34,11 @@ export const job = ({ queue = "", id = "" }) => ({
   ],
 });
 
-function advice({ state, endsAs, awaitsUndo, isParked }) {
-  if (isParked)
+function advice({ state, endsAs, awaitsUndo, undoFailed }) {
+  if (state === "parked")
     return note("bad", h("b", "This job is parked. "), "Its last error says why. Nothing was undone, and a fixed version continues it.");
   if (!awaitsUndo) return null;
-  return endsAs
+  return undoFailed
     ? note("bad", h("b", "The undo has failed. "), "What the job has done may still exist. A retry repeats only the undo.")
     : note("warn", `This job is ${state}, and its steps are not undone. A retry lets it go on. A cancel undoes them.`);
 }
@@ -51,7 +51,7 @@ function textOf(text) {
 function facts(queue, job) {
   const rows = [
     ["State", [badge(TONES[job.state], job.state), " ", remarkOn(job)]],
-    ["Waits for", job.state === "waiting" && waitsFor(job)],
+    ["Waits for", ["waiting", "parked"].includes(job.state) && waitsFor(job)],
     ["Kind", job.kind && visible(job.kind)],
     ["Child of", job.parent && job.parentQueue && jobLink(job.parentQueue, job.parent)],
     ["Attempts", attempts(job)],
@@ -77,10 +77,10 @@ function facts(queue, job) {
     ),
     h(
       "div.foot",
-      ["dead", "cancelled"].includes(job.state) && action("Retry", request("retry")),
+      ["parked", "dead", "cancelled"].includes(job.state) && action("Retry", request("retry")),
       job.state === "waiting" && job.due > Date.now() && action("Run now", request("retry")),
       takesSignals && ask("Send signal", (title) => signal(title, request("signal"), job.steps.awaitedSignal)),
-      job.state === "dead" && job.endsAs && !job.parent && action("Skip undo", request("skip-undo")),
+      job.undoFailed && !job.parent && action("Skip undo", request("skip-undo")),
       canEnd && !job.endsAs && action("Cancel job", request("cancel")),
       canEnd && ask("End by force", (title) => terminate(title, request("terminate"))),
     ),

@@ -6,7 +6,7 @@ import { cluster } from "./cluster.js";
 import { show } from "./bytes.js";
 import { steer } from "./actions.js";
 
-export const TONES = { running: "lead", waiting: "plain", dead: "bad", cancelled: "warn", done: "good" };
+export const TONES = { running: "lead", waiting: "plain", parked: "bad", dead: "bad", cancelled: "warn", done: "good" };
 const STATES = Object.keys(TONES);
 // The dialog of an action has a field "kind" of its own.
 const FILTERS = { prefix: "Id begins with", jobKind: "Kind", key: "Key", error: "Error contains" };
@@ -21,14 +21,13 @@ export const attempts = (job) => [
 export const action = (text, request, subject = visible(request.id ?? request.queue), disabled = false) =>
   cluster.now.root && h("button", { type: "button", disabled, onclick: () => steer(`${text}: ${subject}`, request) }, text);
 
-export function remarkOn({ state, endsAs, isUndone, isParked }) {
-  if (isParked) return badge("bad", "parked");
+export function remarkOn({ state, endsAs, isUndone }) {
   if (endsAs) return state === "dead" ? badge("bad", "undo failed") : badge("warn", "being undone");
   return isUndone && badge("plain", "undone");
 }
 
 export function waitsFor(job) {
-  if (job.isParked) return "a fixed version";
+  if (job.state === "parked") return "a fixed version";
   if (job.waitsFor) return visible(job.waitsFor);
   if (job.due > Date.now()) return job.attempts > 0 ? "its next attempt" : "its time";
   return job.orderKey || job.concurrencyKey ? "a worker, or other jobs of its key" : "a worker";
@@ -70,7 +69,7 @@ export const jobs = ({ queue, state = "running", prefix, jobKind, key, error, sk
 
 function jobCard({ name: queue, paused }, filter, skip, list, marked, draw) {
   const { state } = filter;
-  const verb = { running: "Cancel", waiting: "Cancel", dead: "Retry", cancelled: "Retry" }[state];
+  const verb = { running: "Cancel", waiting: "Cancel", parked: "Cancel", dead: "Retry", cancelled: "Retry" }[state];
   const mark = ({ id }) =>
     h("input", {
       type: "checkbox",
@@ -169,10 +168,15 @@ function queueCard({ rows, more }) {
   const counter = (state) => (queue) => {
     const text = count(queue[state]);
     const link = { href: route("jobs", { queue: queue.name, state }), "aria-label": `${text} ${state} in ${queue.name}` };
-    return queue[state] > 0 ? h("a.count", link, state === "dead" ? badge("bad", `${text} dead`) : text) : text;
+    return queue[state] > 0 ? h("a.count", link, TONES[state] === "bad" ? badge("bad", `${text} ${state}`) : text) : text;
   };
-  const status = ({ paused, stalled, limit, rate, period }) => [
-    paused ? badge("warn", "paused") : stalled ? badge("bad", "no worker takes its jobs") : "active",
+  const activity = ({ paused, stalled, withoutWorker, kindsWithoutWorker: kinds }) => {
+    if (paused) return badge("warn", "paused");
+    if (withoutWorker > 0) return badge("bad", kinds ? `no worker for ${visible(kinds)}` : "no worker");
+    return stalled ? badge("bad", "no worker takes its jobs") : "active";
+  };
+  const status = ({ limit, rate, period, ...queue }) => [
+    activity(queue),
     limit != null && `, at most ${count(limit)} at once`,
     rate != null && `, at most ${count(rate)} in ${span(period)}`,
   ];

@@ -56,6 +56,22 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
 
     public string ChildId(string name) => held.Id + JobKeys.ChildSeparator + name;
 
+    /// <summary>
+    /// Throws if a recorded child is in another queue, and the workflow's code does not call that kind there. Whoever may
+    /// enqueue here could have forged the entry, so it alone is no reason to enqueue elsewhere (rule J15).
+    /// </summary>
+    public void RequireCalled(StepRecord child, StepCall? call)
+    {
+        string? kind = child.ChildRecord().Kind;
+        bool isCalled = call?.Child is var (queue, job) && queue == child.Queue && job.Record.Kind == kind;
+        if (!isCalled && child.Queue != held.Keys.Queue)
+        {
+            throw new WorkflowFaultException(
+                $"The journal has the {child.Subject} as a '{kind}' in the queue {child.Queue}, but the workflow does not call it so. Nothing was enqueued. Deploy a version that does, or end the job by force without its undos."
+            );
+        }
+    }
+
     public JobKeys KeysOf(StepRecord child) => child.Queue == held.Keys.Queue ? held.Keys : new(child.Queue!);
 
     /// <summary>
@@ -167,6 +183,11 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     /// <exception cref="InvalidOperationException">A child of another parent has the same id.</exception>
     public async Task EnqueueAsync(StepRecord entry, JobRecord child, IEnumerable<Operation> more)
     {
+        if (!ParentLink.Names(child, held.Keys, held.Record) || !child.Next.IsEmpty)
+        {
+            throw StepRecord.Lost(entry.Key);
+        }
+
         JobKeys keys = KeysOf(entry);
         string id = ChildId(entry.Name);
         List<Operation> writes = JobWrites.Move(keys, id, null, child, held.Store.Time.GetUtcNow());

@@ -335,6 +335,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         Operation[] writes = child.HasPayload ? [held.Keys.DataOf(child).Put(JobWrites.Payload, first.Payload)] : [];
         if (failed is not null)
         {
+            journal.RequireCalled(failed, call);
             JobRecord last = failed.ChildRecord() with { IsUndone = failed.Undo == JobUndoState.Done };
             queue = failed.Queue!;
             child = JobWrites.Revive(last, held.Store.Time.GetUtcNow());

@@ -168,8 +168,9 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
 
     private bool HasFailed(StepRecord entry) => entry.Undo == JobUndoState.Failed && entry.Round == held.Record.Round;
 
-    private Task UndoChildAsync(StepRecord entry)
+    private async Task UndoChildAsync(StepRecord entry)
     {
+        journal.RequireCalled(entry, callOf(entry));
         JobRecord child = entry.ChildRecord().Revived(Now) with
         {
             EndsAs = JobState.Cancelled,
@@ -177,7 +178,7 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
             OrderKey = null,
             SkipsUndoBefore = entry.Key == skipped ? entry.ChildRound + 1 : 0,
         };
-        return journal.EnqueueAsync(entry with { Undo = JobUndoState.Running }, child, []);
+        await journal.EnqueueAsync(entry with { Undo = JobUndoState.Running }, child, []).ConfigureAwait(false);
     }
 }
 

@@ -41,15 +41,18 @@ internal sealed class Claimer(WorkerParts worker)
         try
         {
             WorkerLease.Registration self = await worker.Lease.ForClaimAsync(token).ConfigureAwait(false);
+            List<TakenJob> jobs = await CheckParentsAsync(taken.Jobs, token).ConfigureAwait(false);
             DateTimeOffset now = worker.Store.Time.GetUtcNow();
-            List<JobRecord> begun = taken.Jobs.ConvertAll(one =>
-                one.Job.Record.Begun(self.Name, worker.Id, one.Slot, now)
-            );
+            List<JobRecord> begun = jobs.ConvertAll(one => one.Job.Record.Begun(self.Name, worker.Id, one.Slot, now));
 
             // The caller's token does not cancel this write. A worker that stops must learn which jobs it has claimed,
             // so that it can return them to the queue.
             TransactionResult result = await worker
-                .Store.TransactAsync(Claims(taken, begun, self.Lease.Id, now), null, CancellationToken.None)
+                .Store.TransactAsync(
+                    Claims(taken with { Jobs = jobs }, begun, self.Lease.Id, now),
+                    null,
+                    CancellationToken.None
+                )
                 .ConfigureAwait(false);
             if (
                 result is { Succeeded: false, Results: [var own] }
@@ -102,6 +105,23 @@ internal sealed class Claimer(WorkerParts worker)
                 }
             }
         }
+    }
+
+    /// <summary>Returns the jobs as they may be claimed. One with a forged parent is claimed only to end as dead.</summary>
+    private async ValueTask<List<TakenJob>> CheckParentsAsync(List<TakenJob> jobs, CancellationToken token)
+    {
+        if (!jobs.Exists(one => ParentLink.LeavesQueue(keys, one.Job.Record)))
+        {
+            return jobs;
+        }
+
+        return [.. await Task.WhenAll(jobs.Select(CheckAsync)).ConfigureAwait(false)];
+
+        async Task<TakenJob> CheckAsync(TakenJob one) =>
+            one with
+            {
+                Job = (await worker.CheckedAsync(one.Job, token).ConfigureAwait(false))!,
+            };
     }
 
     /// <summary>

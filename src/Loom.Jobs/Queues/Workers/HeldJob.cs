@@ -182,7 +182,12 @@ internal sealed class HeldJob : IAsyncDisposable
                 return;
             }
 
-            if (job?.State != JobState.Running || job.CreateRevision != stored.CreateRevision)
+            // The claim has checked the job's parent, so a record that names another one is not this job (rule J15).
+            if (
+                job?.State != JobState.Running
+                || job.CreateRevision != stored.CreateRevision
+                || !ParentLink.IsSame(job.Record, Record)
+            )
             {
                 NoteLost(isGone: true);
                 return;

@@ -60,16 +60,18 @@ internal sealed class JobLook(WorkerParts worker)
     public async Task EnterOrdersAsync(IEnumerable<string> ids, DateTimeOffset now, CancellationToken stop)
     {
         IEnumerable<Task<StoredJob?>> reads = ids.Select(async id =>
-            (await local.JobAsync(id, [], stop).ConfigureAwait(false)).Job
-        );
+        {
+            (StoredJob? job, _, _) = await local.JobAsync(id, [], stop).ConfigureAwait(false);
+            return await worker.CheckedAsync(job, stop).ConfigureAwait(false);
+        });
         await InTurnAsync(
                 [
                     .. (await Task.WhenAll(reads).ConfigureAwait(false))
                         .OfType<StoredJob>()
                         .Where(job =>
-                            job.Folder == keys.Parked
+                            job.Folder == keys.Later
                             && job.Record.Turn == 0
-                            && !job.Record.IsParked(now)
+                            && !job.Record.IsDueLater(now)
                             && job.Record.Settled(now).IsOpen
                         )
                         .Select(
@@ -120,6 +122,7 @@ internal sealed class JobLook(WorkerParts worker)
         (StoredJob? job, OperationResult[] counts, _) = await local
             .JobAsync(id, [.. causes.Select(JobReads.Count)], stop)
             .ConfigureAwait(false);
+        job = await worker.CheckedAsync(job, stop).ConfigureAwait(false);
         bool runs = job?.State == JobState.Running;
         bool isWoken = ((RangeResult)counts[0]).TotalCount > 0 && !runs;
         if (isWoken && job?.Record is { IsOpen: true, EndsAs: not null, HasSteps: true, WaitsFor: null })
@@ -136,6 +139,11 @@ internal sealed class JobLook(WorkerParts worker)
                 .Select(cause => new DeleteOperation(cause)),
         ];
         JobRecord? next = job is null ? null : worker.Kept(isWoken ? job.Record.Woken(now) : job.Record, now);
+        if (job?.Folder == keys.Later && next!.CheckChildrenAt <= now)
+        {
+            next = await new StrandedChildren(worker.Queue, id, next, now).CheckAsync(stop).ConfigureAwait(false);
+        }
+
         if (runs && await IsAbandonedAsync(job!, stop).ConfigureAwait(false))
         {
             if (job!.Record.WorkerId != worker.Id)
@@ -149,7 +157,7 @@ internal sealed class JobLook(WorkerParts worker)
         {
             writes.AddRange(JobWrites.Move(keys, id, job, null, now));
         }
-        else if (!ReferenceEquals(next, job?.Record) || (job?.Folder == keys.Parked && !next!.IsParked(now)))
+        else if (!ReferenceEquals(next, job?.Record) || (job?.Folder == keys.Later && !next!.IsDueLater(now)))
         {
             writes.AddRange(JobWrites.Move(keys, id, job, next, now));
         }

@@ -212,10 +212,10 @@ internal sealed class JobWorker : IAsyncDisposable
             return [];
         }
 
-        // The claim of a child reads stop keys in the queues of its ancestors. This worker's user may lack that
+        // The claim of a child reads keys in the queues of its ancestors. This worker's user may lack that
         // permission, while the user of another worker has it.
         bool IsDenied(LoomException exception) =>
             exception.Code == LoomErrorCode.PermissionDenied
-            && taken.Jobs.Exists(one => one.Job.Record.StopKeys is not null);
+            && taken.Jobs.Exists(one => one.Job.Record.ParentData is not null);
     }
 }

@@ -16,7 +16,7 @@ namespace Loom.Jobs;
 internal sealed class KeyLimits
 {
     private readonly Dictionary<string, SortedSet<StoredJob>> orders = [];
-    private readonly HashSet<string> parkedOrders = [];
+    private readonly HashSet<string> laterOrders = [];
     private readonly HashSet<string> changedOrders = [];
     private readonly Dictionary<string, Slots> limits = [];
     private readonly HashSet<string> changedLimits = [];
@@ -60,17 +60,17 @@ internal sealed class KeyLimits
 
     /// <summary>
     /// Notes whether the first job of an order key waits for a time, a signal or a child, and so is in
-    /// <see cref="JobKeys.Parked"/>. Workers do not see that job, but it still holds up the others with that key.
+    /// <see cref="JobKeys.Later"/>. Workers do not see that job, but it still holds up the others with that key.
     /// </summary>
-    public void SetParked(string order, bool isParked)
+    public void SetLater(string order, bool isLater)
     {
-        if (isParked)
+        if (isLater)
         {
-            parkedOrders.Add(order);
+            laterOrders.Add(order);
         }
         else
         {
-            parkedOrders.Remove(order);
+            laterOrders.Remove(order);
         }
 
         if (orders.ContainsKey(order))
@@ -86,7 +86,7 @@ internal sealed class KeyLimits
     /// </returns>
     public int? TryEnter(StoredJob job)
     {
-        if (job.Record.OrderKey is { } order && (parkedOrders.Contains(order) || orders[order].Min != job))
+        if (job.Record.OrderKey is { } order && (laterOrders.Contains(order) || orders[order].Min != job))
         {
             return null;
         }

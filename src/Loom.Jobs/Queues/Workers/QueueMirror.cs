@@ -35,7 +35,7 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
     /// </summary>
     public string? Set(KeyValue pair, bool exists)
     {
-        if ((keys.Ready.Has(pair.Key) ? keys.Ready : keys.Running) is var folder && folder.IdOf(pair.Key) is { } id)
+        if (keys.LiveFolderOf(pair.Key) is { } folder && folder.IdOf(pair.Key) is { } id)
         {
             // When a job moves, its put in the new folder comes first. The delete in the old folder must then not
             // remove it.
@@ -63,7 +63,7 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
 
         if (keys.Order.IdOf(pair.Key) is { } order)
         {
-            Jobs.Limits.SetParked(order, exists);
+            Jobs.Limits.SetLater(order, exists);
         }
         else if (JobKeys.WorkerOf(keys.Worker.IdOf(pair.Key)) is { } worker)
         {

@@ -121,15 +121,19 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public static RunEnd Failed(string error, DateTimeOffset? retryAt) =>
         new("failed", (job, now) => job.AttemptFailed(error, retryAt, now));
 
+    /// <summary>
+    /// Returns the outcome of a run that has asked to run again later. It has not failed, so the job gets all its attempts
+    /// again. Otherwise rare errors would add up, and end a job that polls for months.
+    /// </summary>
     public static RunEnd Postponed(TimeSpan delay) =>
-        new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Suspects = null });
+        new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Attempts = 0, Suspects = null });
 
     /// <summary>
     /// Returns the outcome of a job's run that suspends its workflow until <paramref name="due"/>, or until a signal or
     /// a child wakes it.
     /// </summary>
     public static RunEnd Waiting(string what, DateTimeOffset? due, long seen) =>
-        new(Waits, (job, _) => job.Suspended(what, due)) { Seen = seen };
+        new(Waits, (job, now) => StrandedChildren.Watched(job.Suspended(what, due), now)) { Seen = seen };
 
     /// <summary>
     /// Returns the outcome for a job that this worker's code cannot run. The job is parked: it goes back to the queue

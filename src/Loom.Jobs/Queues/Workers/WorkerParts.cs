@@ -55,6 +55,19 @@ internal sealed record WorkerParts(
         };
     }
 
+    /// <summary>Returns a job as this worker may change it, after a check of the parent that it names (rule J15).</summary>
+    public ValueTask<StoredJob?> CheckedAsync(StoredJob? job, CancellationToken token)
+    {
+        // An ended child outlives its parent, and a worker only deletes its record.
+        if (job is not { Record.IsOpen: true } || !ParentLink.LeavesQueue(Keys, job.Record))
+        {
+            return new(job);
+        }
+
+        TransactionRunner run = JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(job.ModRevision)));
+        return ParentLink.CheckedAsync(run, Keys, job, token);
+    }
+
     /// <summary>
     /// Logs that this worker has marked a job as dead, and calls the <c>OnDead</c> hook. It never throws.
     /// </summary>

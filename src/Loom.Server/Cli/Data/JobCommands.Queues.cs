@@ -33,7 +33,9 @@ internal static partial class JobCommands
             List<QueueOutput> all = [];
             foreach (JobQueue each in queues)
             {
-                all.Add(new QueueOutput(each.Name, await each.GetStatusAsync(session.CancellationToken)));
+                JobQueueStatus status = await each.GetStatusAsync(session.CancellationToken);
+                UnservedJobs unserved = await UnservedJobs.ReadAsync(each, status, session.CancellationToken);
+                all.Add(new QueueOutput(each.Name, status, unserved));
             }
 
             JobTable.Write(session.Data, all);
@@ -136,10 +138,13 @@ internal static partial class JobCommands
         return OnQueue(common, command, async (parsed, session, queue) =>
         {
             JobFilter filter = options.Read(parsed);
-            if (filter.State is not (JobState.Waiting or JobState.Done or JobState.Dead or JobState.Cancelled))
+            if (
+                filter.State
+                is not (JobState.Waiting or JobState.Parked or JobState.Done or JobState.Dead or JobState.Cancelled)
+            )
             {
                 throw CommandException.Usage(
-                    "only waiting, done, dead or cancelled jobs can be purged, and nothing was changed",
+                    "only waiting, parked, done, dead or cancelled jobs can be purged, and nothing was changed",
                     "stop a running job with: loom jobs cancel"
                 );
             }

@@ -27,7 +27,7 @@ internal static partial class JobCommands
                     "Let a job go on, or all that match; an undone job begins anew, and a failed undo is only repeated"
                 ),
                 (queue, id, token) => queue.RetryAsync(id, token),
-                "only a waiting, dead or cancelled job can be retried; for a child, its parent must be one",
+                "only a waiting, parked, dead or cancelled job can be retried; for a child, its parent must be one",
                 (queue, filter, token) =>
                     filter.State is null
                         ? throw CommandException.Usage("a retry of many jobs needs --state", "add --state dead")

@@ -27,7 +27,6 @@ internal sealed record JobOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Deadline,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? EndsAs,
     bool IsUndone,
-    bool IsParked,
     IReadOnlyList<JobFailureOutput> Failures
 ) : IJsonOutput
 {
@@ -53,7 +52,6 @@ internal sealed record JobOutput(
             JobTable.Text(job.Deadline),
             job.EndsAs is { } end ? JobTable.Text(end) : null,
             job.IsUndone,
-            job.IsParked,
             [
                 .. job.Failures.Select(one => new JobFailureOutput(
                     one.Attempt,
@@ -129,14 +127,17 @@ internal readonly struct WorkerOutput(string queue, JobWorkerInfo worker) : IJso
 internal sealed record JobPurgeOutput(long Removed) : IJsonOutput;
 
 /// <summary>One queue in the output of <c>loom jobs status</c>.</summary>
-internal readonly struct QueueOutput(string queue, JobQueueStatus status) : IJsonOutput
+internal readonly struct QueueOutput(string queue, JobQueueStatus status, UnservedJobs unserved) : IJsonOutput
 {
     public string Queue => queue;
     public long Waiting => status.Waiting;
     public long Running => status.Running;
+    public long Parked => status.Parked;
     public long Done => status.Done;
     public long Dead => status.Dead;
     public long Cancelled => status.Cancelled;
+    public long WithoutWorker => unserved.Count;
+    public string? KindsWithoutWorker => unserved.Kinds;
     public bool Paused => status.IsPaused;
 
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]

@@ -30,7 +30,7 @@ internal static class JobTable
             queues,
             queue => queue,
             "queues",
-            ["QUEUE", "WAITING", "RUNNING", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT", "RATE"],
+            ["QUEUE", "WAITING", "RUNNING", "PARKED", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT", "RATE"],
             Row,
             showsEmptyTable: true
         );
@@ -128,10 +128,10 @@ internal static class JobTable
     private static IReadOnlyList<string> Row(QueueOutput queue) =>
         [
             Printable(queue.Queue),
-            .. ((long[])[queue.Waiting, queue.Running, queue.Done, queue.Dead, queue.Cancelled]).Select(count =>
-                count.ToString(CultureInfo.InvariantCulture)
+            .. ((long[])[queue.Waiting, queue.Running, queue.Parked, queue.Done, queue.Dead, queue.Cancelled]).Select(
+                count => count.ToString(CultureInfo.InvariantCulture)
             ),
-            queue.Paused ? "paused" : "active",
+            Status(queue),
             queue.Limit?.ToString(CultureInfo.InvariantCulture) ?? "none",
             queue.Rate ?? "none",
         ];
@@ -149,8 +149,17 @@ internal static class JobTable
             Printable
         );
 
+    private static string Status(QueueOutput queue) =>
+        queue switch
+        {
+            { Paused: true } => "paused",
+            { KindsWithoutWorker: { } kinds } => $"no worker for {Printable(kinds)}",
+            { WithoutWorker: > 0 } => "no worker",
+            _ => "active",
+        };
+
     private static string WaitsFor(JobInfo job) =>
-        job.IsParked ? "a fixed version (parked)" : Printable(job.WaitDescription);
+        job.State == JobState.Parked ? "a fixed version" : Printable(job.WaitDescription);
 
     private static string? Undo(JobInfo job) =>
         job switch
