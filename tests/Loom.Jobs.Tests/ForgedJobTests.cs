@@ -42,11 +42,8 @@ public sealed class ForgedJobTests
 
         // The other queue has a real parent of this id, which has called its child in its own queue.
         await PutAsync(queue, Other.Later.Put(Id, Plain.ToBytes()), EntryIn(Other, "other", ChildIn(Other)));
-        await PutAsync(
-            queue,
-            EntryIn(Own, "q", child),
-            (how == "takeover" ? Own.Running : Own.Ready).Put(ChildId, child.ToBytes())
-        );
+        await PutAsync(queue, EntryIn(Own, "q", child));
+        await PutAsync(queue, (how == "takeover" ? Own.Running : Own.Ready).Put(ChildId, child.ToBytes()));
         KeyValue[] before = Outside(queue);
 
         await (

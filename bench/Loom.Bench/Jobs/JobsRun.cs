@@ -37,6 +37,7 @@ internal static class JobsRun
         [
             ("step-time", StepsAtScale.StepTimeAsync, 100),
             ("signals", StepsAtScale.SignalsAsync, 100_000),
+            ("senders", StepsAtScale.SendersAsync, 960),
             ("delayed", JobsAtScale.DelayedAsync, 1_000_000),
         ];
         foreach (

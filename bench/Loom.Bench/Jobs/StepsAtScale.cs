@@ -107,5 +107,65 @@ internal static class StepsAtScale
         );
     }
 
+    /// <summary>Senders in three datacenters signal one job, half of them in transactions.</summary>
+    public static async Task<string> SendersAsync(string root, int count, CancellationToken token)
+    {
+        const int Senders = 64;
+        Links links = new([RoundTrip, RoundTrip, RoundTrip]);
+        LoomStore[] stores = await LibraryReads.OpenStoresAsync(root, links, leases: false, [], token);
+        JobQueue jobs = new(stores[0], "q");
+        using CancellationTokenSource stop = new();
+        Task working = jobs.RunWorkerAsync((claim, _) => claim.RunWorkflowAsync(CollectAsync), stop.Token);
+        string id = (await JobShapes.EnqueueAsync(jobs)).Id;
+        int failed = 0;
+        int read = 0;
+
+        Stopwatch watch = Stopwatch.StartNew();
+        await Parallel.ForAsync(
+            0,
+            count,
+            new ParallelOptions { MaxDegreeOfParallelism = Senders, CancellationToken = token },
+            SendAsync
+        );
+        double sending = watch.Elapsed.TotalSeconds;
+        await JobLoad.UntilAsync("the last signal", () => Task.FromResult(read >= count - failed), token);
+        double reading = watch.Elapsed.TotalSeconds;
+
+        await stop.CancelAsync();
+        await working;
+        await Task.WhenAll(stores.Select(store => store.DisposeAsync().AsTask()));
+        return Invariant(
+            $"{count:N0} signals of {Senders} senders to one job, with {RoundTrip} ms between datacenters: {failed} failed. They were stored after {sending:0.0} s, and the job had read {read:N0} after {reading:0.0} s."
+        );
+
+        async Task CollectAsync(WorkflowContext job)
+        {
+            for (int number = 1; number <= count; number++)
+            {
+                await job.WaitForSignalAsync<Go>(TimeSpan.FromDays(1));
+                read = number;
+            }
+        }
+
+        async ValueTask SendAsync(int number, CancellationToken ct)
+        {
+            LoomStore store = stores[number % stores.Length];
+            JobQueue own = new(store, "q");
+            Go signal = new(Stopwatch.GetTimestamp());
+            try
+            {
+                await (
+                    number % 2 == 0
+                        ? own.SignalAsync(id, signal, ct)
+                        : store.CommitAsync(t => own.Signal(t, id, signal), ct)
+                );
+            }
+            catch (LoomException)
+            {
+                Interlocked.Increment(ref failed);
+            }
+        }
+    }
+
     private sealed record Go(long SentAt);
 }
