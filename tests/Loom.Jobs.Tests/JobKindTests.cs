@@ -137,7 +137,8 @@ internal sealed partial class JobKindTests
             (await jobs.InfoAsync("a")).Error,
             Does.Contain("for the kind 'vm.delete'").And.Contain("name the queue in CallChildAsync")
         );
-        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["a", "b", "b/:delete"]));
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["b", "b/:delete"]));
+        Assert.That(await jobs.IdsAsync(JobState.Parked), Is.EqualTo((string[])["a"]));
         await host.StopAsync();
     }
 

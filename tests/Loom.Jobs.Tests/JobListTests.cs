@@ -52,7 +52,7 @@ internal sealed class JobListTests
         string[][] lists = await Task.WhenAll(Enum.GetValues<JobState>().Select(state => queue.Jobs.IdsAsync(state)));
         Assert.That(
             lists.Select(ids => string.Join(' ', ids)),
-            Is.EqualTo((string[])["behind later sleeps", "runs", "ends", "dies parent", "cancelled"])
+            Is.EqualTo((string[])["behind later sleeps", "runs", "ends", "dies parent", "cancelled", ""])
         );
         Assert.That(await queue.Jobs.IdsAsync(), Is.EquivalentTo(lists.SelectMany(ids => ids)));
     }

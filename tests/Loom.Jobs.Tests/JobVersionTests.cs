@@ -43,7 +43,7 @@ internal sealed class JobVersionTests
         await queue.Jobs.EnqueueAsync(new OldVm("b"), new() { Id = "old" });
         await queue.Start(configure: options => options.Name = "old").Test.RunJobsAsync(TimeSpan.FromMinutes(10));
         JobInfo left = await queue.Jobs.InfoAsync("new");
-        Assert.That((left.State, left.Attempts, left.Failures.Count), Is.EqualTo((JobState.Waiting, 0, 0)));
+        Assert.That((left.State, left.Attempts, left.Failures.Count), Is.EqualTo((JobState.Parked, 0, 0)));
         Assert.That(left.Error, Does.Contain("worker old").And.Contain("parked").And.Contain("Encrypted"));
         Assert.That(queue.Begun, Is.EquivalentTo((string[])["new", "old"]), "it looks once, and runs other jobs");
 

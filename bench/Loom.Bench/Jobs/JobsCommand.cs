@@ -16,6 +16,7 @@ internal static class JobsCommand
         "schedules",
         "step-time",
         "signals",
+        "senders",
         "delayed",
     ];
 

@@ -353,7 +353,7 @@ public sealed class StepTests
             await queue.Note($"{await job.StepAsync("disk", _ => Task.FromResult(new OldDisk("e")))}");
 
         JobInfo left = await queue.RunAsync(FromDays(1));
-        Assert.That((left.State, queue.Notes), Is.EqualTo((JobState.Waiting, "")));
+        Assert.That((left.State, queue.Notes), Is.EqualTo((JobState.Parked, "")));
         Assert.That(left.Error, Does.Contain("IsEncrypted"));
 
         queue["main"] = NewAsync;
