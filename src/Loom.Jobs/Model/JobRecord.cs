@@ -18,6 +18,7 @@ internal sealed partial record JobRecord
     /// <summary>The due time of a job that only a signal or a child can wake.</summary>
     public static readonly DateTimeOffset Never = DateTimeOffset.MaxValue;
 
+    /// <summary>The job's state. A parked job is Waiting here, because workers may claim it (see <see cref="ShownState"/>).</summary>
     public JobState State { get; set; }
 
     /// <summary>The name that chooses the handler, or null if the stored bytes could not be read.</summary>
@@ -127,8 +128,10 @@ internal sealed partial record JobRecord
     /// </summary>
     public string? Unread { get; set; }
 
-    /// <summary>How many signals were sent to the job. This is also the number of its last signal.</summary>
-    public long Signals { get; set; }
+    /// <summary>
+    /// Whether the job may have signals. Its first signal sets this, so that a job without any pays nothing for them.
+    /// </summary>
+    public bool HasMailbox { get; set; }
 
     /// <summary>The version of the workflow that last suspended the job.</summary>
     public int Version { get; set; }
@@ -140,6 +143,12 @@ internal sealed partial record JobRecord
 
     /// <summary>When a worker last claimed the job.</summary>
     public DateTimeOffset? ClaimedAt { get; set; }
+
+    /// <summary>
+    /// When a worker must check whether the children of this stopped job still have workers, or null if the job waits
+    /// for none (see <see cref="StrandedChildren"/>).
+    /// </summary>
+    public DateTimeOffset? CheckChildrenAt { get; set; }
 
     public JobTermination Termination { get; set; }
 
@@ -256,7 +265,7 @@ internal sealed partial record JobRecord
         {
             Queue = queue,
             Id = id,
-            State = State,
+            State = ShownState,
             Kind = Kind,
             OrderKey = OrderKey,
             ConcurrencyKey = ConcurrencyKey,
@@ -272,7 +281,6 @@ internal sealed partial record JobRecord
             WaitDescription = DueAt is null ? null : WaitsFor,
             EndsAs = EndsAs,
             IsUndone = IsUndone,
-            IsParked = Unread is not null && IsOpen,
             Worker = Worker,
             Error = ErrorToShow(),
             Failures = ReadFailures(),
@@ -331,19 +339,20 @@ internal sealed partial record JobRecord
         job.Revival = fields.Of(job.Revival);
         job.SkipsUndoBefore = fields.Of(job.SkipsUndoBefore);
         job.Unread = fields.Of(job.Unread);
-        job.Signals = fields.Of(job.Signals);
+        job.HasMailbox = fields.Of(job.HasMailbox);
         job.Version = fields.Of(job.Version);
         job.MinVersion = fields.Of(job.MinVersion);
         job.ClaimedAt = fields.Of(job.ClaimedAt);
         job.Termination = (JobTermination)fields.Of((int)job.Termination);
         job.IsStoppedByParent = fields.Of(job.IsStoppedByParent);
         job.StopKeys = fields.Of(job.StopKeys);
+        job.CheckChildrenAt = fields.Of(job.CheckChildrenAt);
         job.Causes = fields.Of(job.Causes);
     }
 
     private string? ErrorToShow()
     {
-        if (Unread is not null && IsOpen)
+        if (IsParked)
         {
             return Unread;
         }

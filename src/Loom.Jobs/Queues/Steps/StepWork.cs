@@ -226,8 +226,10 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             }
             else
             {
+                // A signal that this worker has not heard of yet may have come before the delay's end.
+                Compare[] guards = waits.Count == 0 ? [] : Mailbox.HasNothingNewBy(EndOf(sleep));
                 EndWait(sleep.Call, EndOf(sleep), () =>
-                    journal.WriteAsync(journal.Ended(sleep.Call, sleep.Entry, error: null))
+                    journal.WriteAsync(journal.Ended(sleep.Call, sleep.Entry, error: null), guards)
                 );
             }
         }
@@ -316,7 +318,8 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
                     },
                     $"No signal has come within {call.Delay}. {Mailbox.DescribeUnread()}".TrimEnd()
                 );
-                EndWait(call, EndOf((call, entry)), () => journal.WriteAsync(timedOut, [Mailbox.HasNothingNew]));
+                DateTimeOffset end = EndOf((call, entry));
+                EndWait(call, end, () => journal.WriteAsync(timedOut, Mailbox.HasNothingNewBy(end)));
                 return;
             }
         }
@@ -333,6 +336,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         Operation[] writes = child.HasPayload ? [held.Keys.DataOf(child).Put(JobWrites.Payload, first.Payload)] : [];
         if (failed is not null)
         {
+            journal.RequireCalled(failed, call);
             JobRecord last = failed.ChildRecord() with { IsUndone = failed.Undo == JobUndoState.Done };
             queue = failed.Queue!;
             child = JobWrites.Revive(last, held.Store.Time.GetUtcNow());

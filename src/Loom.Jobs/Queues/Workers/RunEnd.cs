@@ -45,10 +45,10 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public bool IsCompletion => Outcome is Done or Continues;
 
     /// <summary>
-    /// How many signals the workflow has seen, or null if that does not matter. If more were sent to the job, this
-    /// outcome of its run is not written, and the workflow runs again.
+    /// Gets the record of a job that has a mailbox, and returns a condition that fails if a signal has come which this
+    /// outcome would lose. The outcome is then not written, and the workflow runs again.
     /// </summary>
-    public long? SignalsSeen { get; init; }
+    public Func<JobRecord, Compare?>? SignalGuard { get; init; }
 
     /// <summary>
     /// Adds the workflow's own writes to the transaction that stores this outcome of the job's run. It is null if there
@@ -79,9 +79,7 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
             (Restarted.Change(job, now) with { Payload = default, HasPayload = false }).With(payload)
         )
         {
-            // If another job waits to replace this one, it takes over now, and the new payload is not needed.
-            Writes = job =>
-                job.HasPayload && job.Successor() is null ? [keys.DataOf(job).Put(JobWrites.Payload, payload)] : [],
+            Writes = job => [.. WritesOfContinued(keys, job, payload)],
         };
 
     /// <summary>
@@ -123,15 +121,19 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public static RunEnd Failed(string error, DateTimeOffset? retryAt) =>
         new("failed", (job, now) => job.AttemptFailed(error, retryAt, now));
 
+    /// <summary>
+    /// Returns the outcome of a run that has asked to run again later. It has not failed, so the job gets all its attempts
+    /// again. Otherwise rare errors would add up, and end a job that polls for months.
+    /// </summary>
     public static RunEnd Postponed(TimeSpan delay) =>
-        new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Suspects = null });
+        new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Attempts = 0, Suspects = null });
 
     /// <summary>
     /// Returns the outcome of a job's run that suspends its workflow until <paramref name="due"/>, or until a signal or
     /// a child wakes it.
     /// </summary>
     public static RunEnd Waiting(string what, DateTimeOffset? due, long seen) =>
-        new(Waits, (job, _) => job.Suspended(what, due)) { Seen = seen };
+        new(Waits, (job, now) => StrandedChildren.Watched(job.Suspended(what, due), now)) { Seen = seen };
 
     /// <summary>
     /// Returns the outcome for a job that this worker's code cannot run. The job is parked: it goes back to the queue
@@ -161,4 +163,19 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
                 }
                 : job.UndoFailed(error, now)
         );
+
+    private static IEnumerable<Operation> WritesOfContinued(JobKeys keys, JobRecord job, ReadOnlyMemory<byte> payload)
+    {
+        // If another job waits to replace this one, it takes over now, and the new payload is not needed.
+        if (job.HasPayload && job.Successor() is null)
+        {
+            yield return keys.DataOf(job).Put(JobWrites.Payload, payload);
+        }
+
+        // No retry goes back to before this point, so the signals that were read are no longer needed.
+        if (job.HasMailbox)
+        {
+            yield return new DeleteOperation(keys.TakenSignalsOf(job).Part(job.Restarts - 1).All);
+        }
+    }
 }
