@@ -153,11 +153,7 @@ public sealed class HandlerTests
 
         await queue.Jobs.SignalAsync(Id, new Approval("ann"));
 
-        await queue.ExpectAsync(
-            JobState.Waiting /*PARKED*/
-            ,
-            ""
-        );
+        await queue.ExpectAsync(JobState.Parked, "");
         Assert.That((await queue.InfoAsync()).Error, Does.Contain(error));
     }
 }

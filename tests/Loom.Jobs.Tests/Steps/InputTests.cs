@@ -51,11 +51,7 @@ public sealed class InputTests
 
         price = 150;
         await queue.Jobs.SignalAsync(Id, new Approval("ann"));
-        await queue.ExpectAsync(
-            JobState.Waiting /*PARKED*/
-            ,
-            "+100"
-        );
+        await queue.ExpectAsync(JobState.Parked, "+100");
         Assert.That((await queue.RunAsync()).Error, Does.Contain("another input"));
 
         await queue.Jobs.CancelAsync(Id);
@@ -123,11 +119,7 @@ public sealed class InputTests
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(
-            JobState.Waiting /*PARKED*/
-            ,
-            ""
-        );
+        await queue.ExpectAsync(JobState.Parked, "");
         Assert.That((await queue.RunAsync()).Error, Does.Contain("Deploy version 2"));
     }
 

@@ -312,12 +312,7 @@ public sealed class RaceTests
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(
-            JobState.Waiting /*PARKED*/
-            ,
-            "a",
-            FromHours(2)
-        );
+        await queue.ExpectAsync(JobState.Parked, "a", FromHours(2));
         Assert.That((await queue.RunAsync()).Error, Does.Contain("FormatException"));
     }
 
@@ -346,12 +341,7 @@ public sealed class RaceTests
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(
-            JobState.Waiting /*PARKED*/
-            ,
-            "",
-            FromHours(2)
-        );
+        await queue.ExpectAsync(JobState.Parked, "", FromHours(2));
         Assert.That((await queue.RunAsync()).Error, Does.Contain("put it into job.CleanUpAsync"));
 
         isMended = true;
@@ -374,12 +364,7 @@ public sealed class RaceTests
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(
-            JobState.Waiting /*PARKED*/
-            ,
-            "",
-            FromHours(2)
-        );
+        await queue.ExpectAsync(JobState.Parked, "", FromHours(2));
         Assert.That((await queue.RunAsync()).Error, Does.Contain("no call of its job"));
     }
 }

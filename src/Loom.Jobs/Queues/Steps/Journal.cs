@@ -54,6 +54,12 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     /// <summary>Whether the job has changed since the journal was last read, so that it must be read again.</summary>
     public bool IsStale => Entries.Revision < held.ChangedAt;
 
+    /// <summary>
+    /// While the end of a child is held back (<see cref="Replay.HeldBack"/>), a position just before it, after which
+    /// the ends of waits are placed. Otherwise it is null.
+    /// </summary>
+    public StepOrder? WaitsEndAfter { get; set; }
+
     public string ChildId(string name) => held.Id + JobKeys.ChildSeparator + name;
 
     /// <summary>
@@ -90,7 +96,9 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     {
         lock (gate)
         {
-            call.Writing ??= new StepOrder(entries.Revision, ++sequence);
+            StepOrder? early = call.HasEffects || call.IsBookkeeping ? null : WaitsEndAfter;
+            sequence = Math.Max(sequence, early?.Sequence ?? 0) + 1;
+            call.Writing ??= new StepOrder(early?.Revision ?? entries.Revision, sequence);
             writing.Add(call.Writing.Value);
         }
 

@@ -69,10 +69,14 @@ internal sealed class Mailbox(HeldJob held)
         }
     }
 
+    /// <summary>Returns whether all signals up to a revision are known.</summary>
+    public bool HasRead(long upTo) => revision >= upTo || (held.ChangedAt >= upTo && !held.Newest.HasMailbox);
+
     /// <summary>Reads the signals that were sent since the last refresh.</summary>
-    public async ValueTask RefreshAsync()
+    /// <param name="upTo">A revision that the caller has seen, although the worker's watch may not have.</param>
+    public async ValueTask RefreshAsync(long upTo = 0)
     {
-        if (revision >= held.ChangedAt || !held.Newest.HasMailbox)
+        if (HasRead(Math.Max(upTo, held.ChangedAt)))
         {
             return;
         }

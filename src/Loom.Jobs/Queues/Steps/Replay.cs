@@ -122,6 +122,9 @@ internal sealed partial class Replay
     public bool HasDroppedOpenCall =>
         unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
 
+    /// <summary>The revision of a child's end whose delivery waits for earlier signals, or null if none does.</summary>
+    public long? HeldBack { get; private set; }
+
     /// <summary>
     /// A number that is not 0 while the workflow's code runs, and differs for each result that it receives. Another
     /// thread may read it to notice that the workflow blocks.
@@ -149,8 +152,10 @@ internal sealed partial class Replay
     /// The position of the first result that is still being written, or null if there is none. Only results before it
     /// are delivered.
     /// </param>
-    public void Advance(StepOrder? limit)
+    /// <param name="work">Knows the signals that must come before the end of a child. Without it, none does.</param>
+    public void Advance(StepOrder? limit, StepWork? work = null)
     {
+        HeldBack = null;
         try
         {
             Entries.ChangesSince(ref changesSeen).ForEach(NoteChange);
@@ -162,6 +167,15 @@ internal sealed partial class Replay
 
             while (CanDeliver(limit))
             {
+                if (
+                    MayBeOvertaken(ended.Peek())
+                    && work?.MayHaveSignalBefore(this, ended.Peek().Order.Revision) == true
+                )
+                {
+                    HeldBack = ended.Peek().Order.Revision;
+                    break;
+                }
+
                 Deliver(ended.Dequeue());
             }
 
@@ -305,6 +319,13 @@ internal sealed partial class Replay
         fault is null
         && ended.TryPeek(out StepRecord? first, out _)
         && (limit is not { } writing || first.Order.CompareTo(writing) < 0);
+
+    /// <summary>Returns whether an entry is the end of a child on which nothing in the journal depends yet.</summary>
+    private bool MayBeOvertaken(StepRecord entry) =>
+        entry.Kind == JobStepKind.Child
+        && entry.Order.Revision > Delivered.Revision
+        && Entries.LastAfter?.CompareTo(entry.Order) < 0
+        && Entries.Find(StepRecord.CancelKey) is not { HasEnded: true };
 
     private void NoteChange(string key)
     {

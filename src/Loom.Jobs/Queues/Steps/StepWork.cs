@@ -40,8 +40,19 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         replay.Open.FireTimers(now);
         if (replay.Open.SignalWaits.Count > 0)
         {
-            await Mailbox.RefreshAsync().ConfigureAwait(false);
+            await Mailbox.RefreshAsync(replay.HeldBack ?? 0).ConfigureAwait(false);
         }
+
+        if (replay.HeldBack is { } childEnd && !(Mailbox.HasRead(childEnd) && MayHaveSignalBefore(replay, childEnd)))
+        {
+            // No signal is known to come first, so the run's loop must offer the child's end again.
+            held.Changed!();
+            return;
+        }
+
+        journal.WaitsEndAfter = replay.HeldBack is { } revision
+            ? new StepOrder(revision - 1, replay.Delivered.Sequence)
+            : null;
 
         while (replay.Open.ToExamine.TryDequeue(out StepCall? call))
         {
@@ -67,6 +78,18 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             Branches.BeginDue(replay, now);
         }
     }
+
+    /// <summary>
+    /// Returns whether an open wait may be able to take a signal that was stored before a revision. A child writes its
+    /// own end, which would otherwise overtake each signal that a late worker has not recorded yet.
+    /// </summary>
+    public bool MayHaveSignalBefore(Replay replay, long revision) =>
+        replay.Open.SignalWaits.Count > 0
+        && !replay.Open.SignalWaits.Exists(static call => call.HasEnded || call.Writing is not null)
+        && (
+            !Mailbox.HasRead(revision)
+            || Mailbox.FindFirst(WaitsOf(replay, held.Store.Time.GetUtcNow()))?.Signal.Revision < revision
+        );
 
     /// <summary>
     /// Starts the steps that are due. A step waits for the signals and timers that came before it, because one of them

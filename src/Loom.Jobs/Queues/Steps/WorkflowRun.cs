@@ -214,7 +214,7 @@ internal sealed partial class WorkflowRun
         }
 
         // No new call may start before these checks, because it could be a recorded call under another name.
-        replay.Advance(limit: null);
+        replay.Advance(limit: null, IsStopping ? null : work);
         ThrowIfAny(replay.Fault ?? replay.Departure() ?? (IsStopping ? null : replay.ChangedInput));
         if (replay.CancelledAt is null)
         {
@@ -236,7 +236,7 @@ internal sealed partial class WorkflowRun
                 await journal.ReadAsync().ConfigureAwait(false);
             }
 
-            replay.Advance(journal.FirstWriting);
+            replay.Advance(journal.FirstWriting, IsStopping ? null : work);
             ThrowIfAny(replay.Fault);
 
             // After the cancel, an exception of the workflow is not enough to conclude, because a helper method may
