@@ -20,10 +20,8 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         );
 
         // Each node is a child job, which any datacenter may take. Meanwhile this job leaves its worker.
-        await Task.WhenAll(
-            Enumerable
-                .Range(1, order.Request.Nodes)
-                .Select(number => job.CallChildAsync($"node-{number}", new BuildNode(new(order.Name, number), subnet)))
+        await job.FanOutAsync("nodes", Enumerable.Range(1, order.Request.Nodes), number =>
+            job.CallChildAsync($"node-{number}", new BuildNode(new(order.Name, number), subnet))
         );
         await job.StepAsync("ready", _ => SetState("ready"));
         if (order.Request.Lifetime is { } lifetime)

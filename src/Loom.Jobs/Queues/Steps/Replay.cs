@@ -209,7 +209,10 @@ internal sealed partial class Replay
             return WorkflowFaults.Departs(first, Open.All.FirstOrDefault(call => Entries.Find(call.Key) is null));
         }
 
-        return undoneByRace.Find(call => !call.Branch.IsLost) is { } undone ? WorkflowFaults.OtherWinner(undone) : null;
+        // The end of a child that is held back may be what has decided the race.
+        return HeldBack is null && undoneByRace.Find(call => !call.Branch.IsLost) is { } undone
+            ? WorkflowFaults.OtherWinner(undone)
+            : null;
     }
 
     /// <summary>

@@ -18,7 +18,7 @@ public sealed class GeneratedWorkflowTests
     private static IEnumerable<int> Seeds() =>
         Enumerable.Range(
             1,
-            int.TryParse(Environment.GetEnvironmentVariable("LOOM_WORKFLOWS"), out int count) ? count : 20
+            int.TryParse(Environment.GetEnvironmentVariable("LOOM_WORKFLOWS"), out int count) ? count : 24
         );
 
     [TestCaseSource(nameof(Seeds))]
