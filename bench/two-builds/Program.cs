@@ -105,6 +105,11 @@ Dictionary<string, Func<Task<int>>> kinds = new()
     },
 };
 
+if (Environment.GetEnvironmentVariable("CALLS") == "workflows")
+{
+    kinds = new WorkflowCalls(store).Kinds;
+}
+
 Console.WriteLine(string.Join(',', kinds.Keys));
 while (Console.ReadLine() is { } kind)
 {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the puts, gets, loads, transfers and queries of the library in two checkouts: run.py BEFORE AFTER [PAIRS]
 
-Either may also be a program that side.py has built.
+Either may also be a program that side.py has built. With CALLS=workflows, it compares jobs and workflows instead.
 
 A difference of 2 % is smaller than this kind of machine drifts in a second. So both builds run at the same time, and
 take turns of 100 ms. Each ratio is the median over all turns of several pairs of processes.

@@ -88,9 +88,15 @@ internal sealed class StepEntries
     {
         lock (gate)
         {
-            List<string> keys = changes[seen..];
-            seen = changes.Count;
-            keys.RemoveAll(key => !entries.ContainsKey(key));
+            List<string> keys = [];
+            for (; seen < changes.Count; seen++)
+            {
+                if (entries.ContainsKey(changes[seen]))
+                {
+                    keys.Add(changes[seen]);
+                }
+            }
+
             return keys;
         }
     }

@@ -173,7 +173,12 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     /// </summary>
     public async Task WriteStepAsync(StepRecord entry, Func<LoomTransaction, Task>? commit)
     {
-        entry = entry with { ModRevision = entries.Find(entry.Key)?.ModRevision ?? 0 };
+        long stored = entries.Find(entry.Key)?.ModRevision ?? 0;
+        if (entry.ModRevision != stored)
+        {
+            entry = entry with { ModRevision = stored };
+        }
+
         if (!await WriteAsync(entry, commit: commit).ConfigureAwait(false))
         {
             throw new InvalidOperationException(
@@ -247,17 +252,18 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         };
         PutOperation put = steps.Put(entry.Key, entry.ToBytes());
         Compare[] guards = [held.Stands, ModRevision(put.Key) == entry.ModRevision, .. conditions ?? []];
+        Operation[] writes = [put, .. more ?? []];
         TransactionResult? last = null;
         async ValueTask<TransactionResult> Send(Transaction own, CancellationToken _)
         {
-            last = await SendLeavingReserveAsync(entry, guards, [put, .. more ?? []], own).ConfigureAwait(false);
+            last = await SendLeavingReserveAsync(entry, guards, writes, own).ConfigureAwait(false);
             return last;
         }
 
         held.WroteSteps = true;
         if (commit is null)
         {
-            await Send(HeldJob.Nothing, default).ConfigureAwait(false);
+            last = await SendLeavingReserveAsync(entry, guards, writes, HeldJob.Nothing).ConfigureAwait(false);
         }
         else
         {

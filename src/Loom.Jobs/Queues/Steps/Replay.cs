@@ -158,7 +158,11 @@ internal sealed partial class Replay
         HeldBack = null;
         try
         {
-            Entries.ChangesSince(ref changesSeen).ForEach(NoteChange);
+            foreach (string key in Entries.ChangesSince(ref changesSeen))
+            {
+                NoteChange(key);
+            }
+
             if (running is null)
             {
                 Now = Entries.StartedAt ?? Job.Now;

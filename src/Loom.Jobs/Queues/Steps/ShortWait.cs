@@ -14,6 +14,9 @@ internal static class ShortWait
     private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestChild = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A timer may fire this much before its time, which must not look like the end of a child.</summary>
+    private static readonly TimeSpan EarlyTimer = TimeSpan.FromMilliseconds(20);
+
     /// <summary>A claim of this age ends at its next wait, so that the wake keys of its children are deleted.</summary>
     private static readonly TimeSpan LongestClaim = TimeSpan.FromSeconds(30);
 
@@ -40,7 +43,7 @@ internal static class ShortWait
         DateTimeOffset until = isDueSoon ? open.NextDue!.Value : now + LongestChild;
         await idle.UntilAsync(seen, until, job.WorkerStop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasPlace = held.Load.EndWaiting();
-        return hasPlace && MayStay(job) && (isDueSoon || idle.HasChangedSince(seen));
+        return hasPlace && MayStay(job) && (isDueSoon || held.Store.Time.GetUtcNow() < until - EarlyTimer);
     }
 
     /// <remarks>A test's clock moves only while no job runs, so there each wait suspends the job.</remarks>

@@ -70,15 +70,13 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         {
             result = await call.Run!(token).ConfigureAwait(false);
             return () =>
-                journal.Ended(
-                    call,
-                    attempt.Begun with
-                    {
-                        Result = result(),
-                        Attempts = before.Attempts + 1,
-                    },
-                    error: null
-                );
+            {
+                byte[] value = result();
+                StepRecord done = journal.Ended(call, attempt.Begun, error: null);
+                done.Result = value;
+                done.Attempts = before.Attempts + 1;
+                return done;
+            };
         }
 
         StepRecord Failed(Exception exception)

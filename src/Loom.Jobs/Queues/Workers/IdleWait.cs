@@ -40,8 +40,6 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         return sleep.Until ?? DateTimeOffset.MaxValue;
     }
 
-    public bool HasChangedSince(AsyncStateTracker.Token seen) => !seen.Equals(changes.CurrentState);
-
     /// <summary>
     /// Waits until the worker's loop is told of a change that is newer than <paramref name="seen"/>, or until the date
     /// <paramref name="until"/> if there is one. It may return earlier.
@@ -52,7 +50,14 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         sleeping = new Sleep(seen, until);
         try
         {
-            await DelayAsync(seen, until, token).ConfigureAwait(false);
+            if (until is { } moment)
+            {
+                await DelayAsync(seen, moment, token).ConfigureAwait(false);
+            }
+            else
+            {
+                await changes.WaitNextAsync(seen, token).ConfigureAwait(false);
+            }
         }
         finally
         {
@@ -60,14 +65,8 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         }
     }
 
-    private async Task DelayAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
+    private async Task DelayAsync(AsyncStateTracker.Token seen, DateTimeOffset moment, CancellationToken token)
     {
-        if (until is not { } moment)
-        {
-            await changes.WaitNextAsync(seen, token).ConfigureAwait(false);
-            return;
-        }
-
         DateTimeOffset before = time.GetUtcNow();
         if (moment <= before)
         {
@@ -78,20 +77,20 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         TimeSpan sleep = TimeSpan.FromMilliseconds(
             Math.Ceiling(Math.Min((moment - before).TotalMilliseconds, maxSleep.TotalMilliseconds))
         );
-        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token);
-        Task wait = changes.WaitNextAsync(seen, ended.Token).AsTask().WaitAsync(sleep, time, ended.Token);
+
+        // The timer only reports a change, because a wait that times out or is cancelled would cost an exception.
+        using ITimer timer = time.CreateTimer(
+            static tracker => ((AsyncStateTracker)tracker!).TryAdvance(),
+            changes,
+            sleep,
+            Timeout.InfiniteTimeSpan
+        );
 
         // A test's clock may have jumped before the timer was set.
-        if (time.GetUtcNow() - before >= Tolerance)
+        if (time.GetUtcNow() - before < Tolerance)
         {
-            ended.Cancel();
+            await changes.WaitNextAsync(seen, token).ConfigureAwait(false);
         }
-
-        await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-        // After a timeout the tracker still holds our waiter. The cancel removes it.
-        ended.Cancel();
-        token.ThrowIfCancellationRequested();
     }
 
     private sealed record Sleep(AsyncStateTracker.Token Seen, DateTimeOffset? Until);
