@@ -108,7 +108,7 @@ internal sealed class JobCommandTests
         Assert.That(await RunAsync("pause", "mail"), Is.EqualTo(new CommandRun(0, "OK\n", "")));
         await RunAsync("limit", "mail", "4");
         await RunAsync("limit", "mail", "--rate", "100/1m");
-        Assert.That((await RunAsync("status")).Output, Is.EqualTo("mail\t151\t0\t0\t0\t0\tpaused\t4\t100/1m\n"));
+        Assert.That((await RunAsync("status")).Output, Is.EqualTo("mail\t151\t0\t0\t0\t0\t0\tpaused\t4\t100/1m\n"));
 
         await RunAsync("cancel", "mail", "one");
         Assert.That((await RunAsync("purge", "mail", "--state", "waiting")).Output, Is.EqualTo("150\n"));
