@@ -252,6 +252,10 @@ internal sealed class JobCommandTests
         }
 
         Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("a fixed version").And.Contain("a bug"));
+        Assert.That(
+            (await RunAsync("export", "shop", "o")).Output.TrimEnd(),
+            Is.EqualTo(await shop.ExportJournalAsync("o"))
+        );
         Assert.That((await RunAsync("list", "shop", "--state", "parked")).Output, Does.StartWith("shop\to\tparked"));
         Assert.That((await RunAsync("status", "shop")).Output, Does.StartWith("shop\t0\t0\t1\t0\t0\t0\tno worker"));
         Assert.That(await RunAsync("terminate", "shop", "o", "--no-undo"), Is.EqualTo(new CommandRun(0, "OK\n", "")));

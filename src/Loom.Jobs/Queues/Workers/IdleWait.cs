@@ -1,5 +1,5 @@
-using DotNext.Threading;
 using Loom.Store.Locks;
+using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Jobs;
 
