@@ -1,15 +1,17 @@
 using System.Collections.Immutable;
+using Loom.Jobs.Analyzers.Checks;
+using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Microsoft.CodeAnalysis.Diagnostics;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.WorkflowApi;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers;
 
 /// <summary>
-/// Finds code in a workflow that compiles and passes a first run, but goes wrong in a replay. It looks only at
-/// functions that have a <c>WorkflowContext</c>, so it is silent on plain handlers and all other code.
+/// Finds code in a workflow that compiles and passes a first run, but goes wrong in a replay, a race or a cancel. It
+/// looks only at functions that use a <c>WorkflowContext</c>, so it is silent on plain handlers and all other code.
 /// </summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
@@ -20,33 +22,36 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
     {
         context.ConfigureGeneratedCodeAnalysis(GeneratedCodeAnalysisFlags.None);
         context.EnableConcurrentExecution();
-        context.RegisterSemanticModelAction(AnalyzeFile);
+        context.RegisterCompilationStartAction(start =>
+        {
+            JobHolders holders = new(start.Compilation);
+            start.RegisterSemanticModelAction(file => AnalyzeFile(file, holders));
+        });
     }
 
-    private static void AnalyzeFile(SemanticModelAnalysisContext file)
+    private static void AnalyzeFile(SemanticModelAnalysisContext file, JobHolders holders)
     {
         SemanticModel model = file.SemanticModel;
         SyntaxNode root = model.SyntaxTree.GetRoot(file.CancellationToken);
 
         // Binding a file costs far more than scanning its tokens, and few files have a workflow.
-        if (!root.DescendantTokens().Any(token => token.Text is "WorkflowContext" or "RunWorkflowAsync"))
+        HashSet<string> hints = ["WorkflowContext", "RunWorkflowAsync", .. DurableCalls, .. holders.Names];
+        if (!root.DescendantTokens().Any(token => hints.Contains(token.Text)))
         {
             return;
         }
 
-        WorkflowWalker walker = new(model, file.ReportDiagnostic, file.CancellationToken);
+        WorkflowCode code = new(new ProjectSource(model, file.CancellationToken), holders);
+        WorkflowWalker walker = new(code, model.SyntaxTree, file.ReportDiagnostic);
         foreach (SyntaxNode node in root.DescendantNodes())
         {
-            if (node is MethodDeclarationSyntax or LocalFunctionStatementSyntax or AnonymousFunctionExpressionSyntax)
+            if (node is BaseMethodDeclarationSyntax or LocalFunctionStatementSyntax or AnonymousFunctionExpressionSyntax
+                && model.GetOperation(node, file.CancellationToken) is { } function
+                && IsWorkflow(function, code))
             {
-                IOperation? body = model.GetOperation(node, file.CancellationToken);
-                IMethodSymbol? function = (body as IAnonymousFunctionOperation)?.Symbol
-                    ?? model.GetDeclaredSymbol(node, file.CancellationToken) as IMethodSymbol;
-                walker.VisitFunction(
-                    function is not null && body is not null && IsWorkflow(function, body) ? body : null
-                );
+                walker.VisitFunction(function);
             }
-            else if (IsConstruction(node) && IsInWorkflowClass(node, model))
+            else if (IsConstruction(node) && IsCreatedInEachReplay(node, model, holders))
             {
                 walker.VisitConstruction(model.GetOperation(node, file.CancellationToken));
             }
@@ -54,30 +59,31 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
     }
 
     private static bool IsConstruction(SyntaxNode node) =>
-        node
-            is ConstructorDeclarationSyntax
-                or EqualsValueClauseSyntax
-                {
-                    Parent: PropertyDeclarationSyntax or { Parent.Parent: FieldDeclarationSyntax }
-                };
+        node is ConstructorDeclarationSyntax or EqualsValueClauseSyntax { Parent: PropertyDeclarationSyntax or { Parent.Parent: FieldDeclarationSyntax } };
 
-    private static bool IsInWorkflowClass(SyntaxNode node, SemanticModel model) =>
+    private static bool IsCreatedInEachReplay(SyntaxNode node, SemanticModel model, JobHolders holders) =>
         node.FirstAncestorOrSelf<TypeDeclarationSyntax>() is { } type
         && model.GetDeclaredSymbol(type) is INamedTypeSymbol owner
-        && owner.AllInterfaces.Any(one => NameOf(one) == "Loom.Jobs.IWorkflow");
+        && (IsWorkflowClass(owner) || holders.Contains(owner));
 
     /// <summary>
-    /// Returns whether a function with a <c>WorkflowContext</c> is code of a workflow. A helper method that gets the
-    /// job only for its idempotency key is not, because it belongs to a step.
+    /// Returns whether a function is code of a workflow. A helper method that gets the job only for its idempotency key
+    /// is not, because it belongs to a step.
     /// </summary>
-    private static bool IsWorkflow(IMethodSymbol function, IOperation body) =>
-        function.Parameters.Any(parameter => IsContext(parameter.Type))
-        && (
-            body.Descendants().Any(IsDurableCall)
-            || ReceiverOf(body)?.TargetMethod.Name == "RunWorkflowAsync"
-            || (
-                function.Name == "RunAsync"
-                && function.ContainingType.AllInterfaces.Any(one => NameOf(one) == "Loom.Jobs.IWorkflow")
-            )
-        );
+    private static bool IsWorkflow(IOperation function, WorkflowCode code)
+    {
+        // The walker comes to the other lambdas and local functions from the method around them.
+        if (function.Method() is not { } method || (function.IsFunction() && !method.Parameters.Any(one => code.HoldsJob(one.Type))))
+        {
+            return false;
+        }
+
+        if (WorkflowCode.IsEntry(method) || function.PassedTo()?.TargetMethod.Name == "RunWorkflowAsync")
+        {
+            return true;
+        }
+
+        return function.Descendants().Any(one => code.HoldsJob(one.Type))
+            && code.Reach(function).Any(one => IsDurableCall(one) || IsJobCall(one, "OnSignal"));
+    }
 }

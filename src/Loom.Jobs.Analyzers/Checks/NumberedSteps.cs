@@ -1,8 +1,10 @@
+using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.WorkflowApi;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
+using static Loom.Jobs.Analyzers.Code.Variables;
 
-namespace Loom.Jobs.Analyzers;
+namespace Loom.Jobs.Analyzers.Checks;
 
 /// <summary>
 /// Finds a workflow that names its steps by a number, and takes their items from a collection that a replay may see in
@@ -12,10 +14,20 @@ namespace Loom.Jobs.Analyzers;
 /// The recorded step 3 would then stand for another item. The lists in the payload and in the result of a step are
 /// safe, because they are stored, and so keep their order.
 /// </remarks>
-internal static class NumberedSteps
+internal sealed class NumberedSteps(WorkflowCode code)
 {
+    private readonly HashSet<IOperation> reportedMembers = [];
+
+    public IEnumerable<Diagnostic> Check(IOperation operation)
+    {
+        if (MayChange(operation) && AreAround(operation) && reportedMembers.Add(operation.Root()))
+        {
+            yield return Rules.NumberedSteps.At(operation, operation.Syntax.ToString());
+        }
+    }
+
     /// <summary>Returns whether an expression is a collection whose order may differ in a replay.</summary>
-    public static bool MayChange(IOperation list)
+    private bool MayChange(IOperation list)
     {
         if (!IsCollection(list.Type))
         {
@@ -47,7 +59,7 @@ internal static class NumberedSteps
     /// Returns whether the workflow that contains an operation calls a step, a wait or a child with a name in which
     /// only a number varies.
     /// </summary>
-    public static bool AreAround(IOperation operation) =>
+    private static bool AreAround(IOperation operation) =>
         operation.Parent is { } parent
             ? AreAround(parent)
             : operation.Descendants().Where(IsDurableCall).Cast<IInvocationOperation>().Any(IsNamedByNumber);
@@ -87,13 +99,11 @@ internal static class NumberedSteps
     /// Returns whether a value comes from outside of the workflow, because it was injected or is static. A static
     /// read-only array does not count, because it is a constant of the code.
     /// </summary>
-    private static bool IsOutside(IOperation? value) =>
+    private bool IsOutside(IOperation? value) =>
         SymbolOf(value) switch
         {
-            IParameterSymbol { ContainingSymbol: IMethodSymbol { MethodKind: MethodKind.Constructor } } => true,
             IFieldSymbol { IsStatic: true } field => !field.IsReadOnly || field.Type is not IArrayTypeSymbol,
-            IFieldSymbol field => !NameOf(field.Type).StartsWith("System.", StringComparison.Ordinal),
-            IPropertySymbol property => property.IsStatic,
-            _ => false,
+            IPropertySymbol { IsStatic: true } => true,
+            _ => code.IsService(value),
         };
 }

@@ -1,0 +1,99 @@
+using Loom.Jobs.Analyzers.Code;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
+using static Loom.Jobs.Analyzers.Code.Variables;
+
+namespace Loom.Jobs.Analyzers.Checks;
+
+/// <summary>
+/// Finds the tasks of the job that no code awaits, so that their failure would go unseen. It follows a task through
+/// variables, collections and LINQ. A task that goes anywhere else counts as awaited.
+/// </summary>
+internal sealed class DiscardedTasks(WorkflowCode code)
+{
+    public IEnumerable<Diagnostic> Check(IOperation operation)
+    {
+        if (operation is IInvocationOperation call && IsTask(call.Type) && !IsOfDotNet(call.TargetMethod.ContainingType))
+        {
+            // An await is no remedy in a handler or a condition, so those have their own rule.
+            if (!IsAwaited(call) && code.MayCallJob(call) && !code.RunsOnlyIn(call, FunctionRole.SignalHandler, FunctionRole.Condition))
+            {
+                yield return Rules.Discarded.At(call, $"the task of {call.TargetMethod.Name}");
+            }
+        }
+        else if ((operation.IsFunction() || operation is IMethodBodyOperation) && operation.Method() is { IsAsync: true, ReturnsVoid: true })
+        {
+            yield return Rules.Discarded.At(operation, "an async function that returns void and not Task");
+        }
+    }
+
+    /// <summary>Returns whether any code may await a task, or the tasks of a collection.</summary>
+    public bool IsAwaited(IOperation value) => IsAwaited(value, []);
+
+    /// <summary>Returns the variable that a task is first stored in, alone or among others, or null.</summary>
+    public static ISymbol? VariableOf(IOperation value) =>
+        value.Parent switch
+        {
+            IVariableInitializerOperation { Parent: IVariableDeclaratorOperation declared } => declared.Symbol,
+            IAssignmentOperation write when write.Value == value => PathOf(write.Target).LastOrDefault(),
+            IArgumentOperation { Parent: { } call } when PathOf(TargetOf(call)).LastOrDefault() is { } list => list,
+            _ => CarrierOf(value) is { } carrier ? VariableOf(carrier) : null,
+        };
+
+    private bool IsAwaited(IOperation value, HashSet<IOperation> seen)
+    {
+        if (!seen.Add(value))
+        {
+            return false;
+        }
+
+        if (CarrierOf(value) is { } carrier)
+        {
+            return IsAwaited(carrier, seen);
+        }
+
+        if (VariableOf(value) is { } variable)
+        {
+            return IsSeenElsewhere(variable)
+                || code.Source.UsesOf(variable).Exists(use => IsAwaited(use, seen))
+                || (value.Parent is IAssignmentOperation write && IsAwaited(write, seen));
+        }
+
+        return value.Parent switch
+        {
+            IExpressionStatementOperation or IBinaryOperation => false,
+            IAssignmentOperation write => write.Target != value && write.Target is not IDiscardOperation,
+            IPropertyReferenceOperation { Property.Name: "Count" or "Length" } => false,
+            IInvocationOperation call => TargetOf(call) != value || call.Arguments.Any(one => one.Parameter?.RefKind == RefKind.Out),
+            _ => true,
+        };
+    }
+
+    /// <summary>Returns whether other code may reach the content of a variable under another name.</summary>
+    private bool IsSeenElsewhere(ISymbol variable) =>
+        variable is IParameterSymbol
+        || variable.DeclaredAccessibility is not (Accessibility.Private or Accessibility.NotApplicable)
+        || code.Source.ValuesOf(variable).Any(one => !IsTask(one.Type) && PathOf(one).Count > 0);
+
+    /// <summary>Returns the expression around a value that still contains its tasks, such as a list of them, or null.</summary>
+    private static IOperation? CarrierOf(IOperation value) =>
+        value.Parent switch
+        {
+            IConversionOperation or IConditionalOperation or IConditionalAccessOperation or ICoalesceOperation or ISwitchExpressionArmOperation or ISwitchExpressionOperation => value.Parent,
+            IArrayInitializerOperation or IArrayCreationOperation or IArrayElementReferenceOperation or ICollectionExpressionOperation or ISpreadOperation or ITupleOperation => value.Parent,
+            IArgumentOperation { Parent.Parent: IObjectOrCollectionInitializerOperation list } => list.Parent,
+            IArgumentOperation { Parent: IInvocationOperation call } when PassesTasksOn(call) => call,
+            IInvocationOperation call when PassesTasksOn(call) => call,
+            IPropertyReferenceOperation read when HasTasks(read.Type) => read,
+            IReturnOperation when value.Function().PassedTo() is { } query && PassesTasksOn(query) => query,
+            _ => null,
+        };
+
+    private static bool PassesTasksOn(IInvocationOperation call) =>
+        IsTaskCall(call, "ConfigureAwait")
+        || (IsOfDotNet(call.TargetMethod.ContainingType) && call.TargetMethod.MethodKind != MethodKind.DelegateInvoke && HasTasks(call.Type));
+
+    private static bool HasTasks(ITypeSymbol? type) =>
+        IsTask(type) || (type is IArrayTypeSymbol array && HasTasks(array.ElementType)) || (type is INamedTypeSymbol named && named.TypeArguments.Any(HasTasks));
+}

@@ -1,0 +1,98 @@
+using Loom.Jobs.Analyzers.Code;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
+using static Loom.Jobs.Analyzers.Code.Variables;
+
+namespace Loom.Jobs.Analyzers.Checks;
+
+/// <summary>
+/// Finds the tasks that a workflow awaits only on some of its paths: under an <c>if</c>, after an early return, or in
+/// the branch of a race that may lose. On the other paths the task runs on, and its failure goes unseen.
+/// </summary>
+internal sealed class SkippedAwaits(WorkflowCode code)
+{
+    private enum Outcome
+    {
+        GoesOn,
+        Awaits,
+        Leaves,
+    }
+
+    public IEnumerable<Diagnostic> Check(IOperation operation)
+    {
+        if (IsTask(operation.Type) && SymbolOf(operation) is { IsStatic: false } task && RaceAround(operation, task) is { } race)
+        {
+            if (!IsAwaitedAfter(race, task, OriginOf(operation)))
+            {
+                yield return Rules.OutsideTask.At(operation, task.Name);
+            }
+        }
+        else if (operation is IVariableDeclaratorOperation { Initializer.Value: var value } declared && IsSkipped(declared.Symbol, value))
+        {
+            yield return Rules.Discarded.At(operation, isCertain: false, $"'{declared.Symbol.Name}' on some paths");
+        }
+    }
+
+    /// <summary>Returns the race with a branch that uses a task which that branch has not started, or null.</summary>
+    private IOperation? RaceAround(IOperation use, ISymbol task)
+    {
+        IOperation? branch = use.Ancestors().FirstOrDefault(one => one is IAnonymousFunctionOperation && code.RoleOf(one) == FunctionRole.RaceBranch);
+        if (branch is null || IsDeclaredIn(task, branch) || code.Source.ValuesOf(task).Any(branch.Contains))
+        {
+            return null;
+        }
+
+        return branch.PassedTo() ?? branch;
+    }
+
+    // A workflow may well give up on a wait, as after its last reminder. A step would go on to have its effect.
+    private bool IsAwaitedAfter(IOperation race, ISymbol task, IOperation? origin) =>
+        origin is not null && HasEffect(origin)
+            ? OutcomeOf(race.StatementsAfter(), task) == Outcome.Awaits
+            : IsJobCall(origin, "DelayAsync") || code.Source.UsesOf(task).Exists(use => use.EndsAfter(race) && RaceAround(use, task) is null);
+
+    private bool IsSkipped(ILocalSymbol task, IOperation value)
+    {
+        if (!IsTask(task.Type) || value.Unwrapped() is not IInvocationOperation || !HasEffect(value))
+        {
+            return false;
+        }
+
+        return code.Source.UsesOf(task).TrueForAll(use => use.Function() == value.Function())
+            && new DiscardedTasks(code).IsAwaited(value)
+            && OutcomeOf(value.StatementsAfter(), task) != Outcome.Awaits;
+    }
+
+    private bool HasEffect(IOperation call) => code.Reach(call).Any(one => IsJobCall(one, "StepAsync", "CallChildAsync"));
+
+    private static Outcome OutcomeOf(IEnumerable<IOperation> statements, ISymbol task) =>
+        statements.Select(one => OutcomeOf(one, task)).FirstOrDefault(one => one != Outcome.GoesOn);
+
+    private static Outcome OutcomeOf(IOperation? statement, ISymbol task) =>
+        statement switch
+        {
+            null => Outcome.GoesOn,
+
+            // The job fails or is cancelled, which stops and undoes the task.
+            IThrowOperation => Outcome.Awaits,
+            IBlockOperation block => OutcomeOf(block.Operations, task),
+            IConditionalOperation choice when !Uses(choice.Condition, task) => (OutcomeOf(choice.WhenTrue, task), OutcomeOf(choice.WhenFalse, task)) switch
+            {
+                (Outcome.Leaves, _) or (_, Outcome.Leaves) => Outcome.Leaves,
+                (Outcome.Awaits, Outcome.Awaits) => Outcome.Awaits,
+                _ => Outcome.GoesOn,
+            },
+            _ when Uses(statement, task) => Outcome.Awaits,
+            _ => statement.PartsInFunction().Any(one => one.Kind == OperationKind.Return) ? Outcome.Leaves : Outcome.GoesOn,
+        };
+
+    /// <summary>Returns whether code uses a task whichever way its conditional expressions go.</summary>
+    private static bool Uses(IOperation? part, ISymbol task) =>
+        part switch
+        {
+            null or IAnonymousFunctionOperation or ILocalFunctionOperation => false,
+            IConditionalOperation { Type: not null } choice => Uses(choice.Condition, task) || (Uses(choice.WhenTrue, task) && Uses(choice.WhenFalse, task)),
+            _ => AreSame(SymbolOf(part), task) || part.ChildOperations.Any(one => Uses(one, task)),
+        };
+}
