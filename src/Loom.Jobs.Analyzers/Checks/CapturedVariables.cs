@@ -40,7 +40,8 @@ internal sealed class CapturedVariables(WorkflowCode code)
         where variable is not null
         let read = WithMembers(use)
         from write in WritesOf(variable, PathOf(read))
-        let order = new WriteOrder(code, variable).Of(write, step, function.IsUndo)
+        where !(IsElement(read) && write is IInvocationOperation { TargetMethod.Name: "Add" })
+let order = new WriteOrder(code, variable).Of(write, step, function.IsUndo)
         where order != WriteOrder.Timing.Harmless
         select (read, order == WriteOrder.Timing.Later && IsSurelyChanged(read, write));
 
@@ -57,7 +58,9 @@ internal sealed class CapturedVariables(WorkflowCode code)
 
     // A change of a collection need not touch the one element that the step reads.
     private static bool IsSurelyChanged(IOperation read, IOperation write) =>
-        TargetOf(write) is not null && read.Parent is not (IArrayElementReferenceOperation or IPropertyReferenceOperation { Property.IsIndexer: true });
+        TargetOf(write) is not null && !IsElement(read);
+
+    private static bool IsElement(IOperation collection) => collection.Parent is IArrayElementReferenceOperation or IPropertyReferenceOperation { Property.IsIndexer: true } && collection.Parent.ChildOperations.First() == collection;
 
     private IEnumerable<IOperation> WritesOf(ISymbol variable, List<ISymbol> path) =>
         code.Source.UsesOf(variable).SelectMany(use => use.AncestorsInFunction().Prepend(use))

@@ -20,18 +20,19 @@ internal sealed class CleanUps(WorkflowCode code)
         }
 
         bool goesOn = block is ICatchClauseOperation && !LeadsToThrow(call, block);
-        bool isCertain = code.Reach(call, IsProtected).Any(IsDurableCall)
+        bool isCertain = block is not IConditionalOperation && code.Reach(call, IsProtected).Any(IsDurableCall)
             && (!goesOn || CancelCatches.GetsCancel((ICatchClauseOperation)block) == CancelCatches.Answer.Yes);
         yield return Rules.CleanUp.At(call, isCertain, call.TargetMethod.Name, goesOn ? FallbackAdvice : "");
     }
 
-    /// <summary>Returns the calls of a block that need a clean-up around them. Only a catch, a finally and a dispose have any.</summary>
+    /// <summary>Returns the calls of a block that need a clean-up around them. Most blocks have none.</summary>
     public IEnumerable<IInvocationOperation> ExposedCallsOf(IOperation block) =>
         block switch
         {
             ICatchClauseOperation clause => CallsIn(clause.Handler).Where(call => RunsAfterCancel(clause) || LeadsToThrow(call, clause)),
             { Parent: ITryOperation attempt } when attempt.Finally == block => CallsIn(block),
-            IMethodBodyOperation when IsDispose(block.Method()) => CallsIn(block),
+            IConditionalOperation choice when AsksForFailure(choice.Condition) => CallsIn(choice).Where(call => LeadsToThrow(call, choice)),
+IMethodBodyOperation when IsDispose(block.Method()) => CallsIn(block),
             IAnonymousFunctionOperation lambda when IsCalledByDispose(lambda) => CallsIn(lambda.Body),
             _ => [],
         };
@@ -49,6 +50,12 @@ internal sealed class CleanUps(WorkflowCode code)
 
     private static bool Leaves(IOperation part, IOperation block) =>
         part is IReturnOperation || (part is IBranchOperation jump && !(jump.GetCorrespondingOperation() is { } target && block.Contains(target)));
+
+    /// <summary>Returns whether a condition reads a variable in which a catch block has noted a failure.</summary>
+    private bool AsksForFailure(IOperation condition) =>
+        !condition.Ancestors().Any(one => one is ICatchClauseOperation)
+        && condition.DescendantsAndSelf().OfType<ILocalReferenceOperation>().SelectMany(one => code.Source.ValuesOf(one.Local))
+            .Any(value => value.Ancestors().Any(one => one is ICatchClauseOperation));
 
     private bool RunsAfterCancel(ICatchClauseOperation clause) =>
         CancelCatches.GetsCancel(clause) != CancelCatches.Answer.No

@@ -14,7 +14,7 @@ internal sealed class DiscardedTasks(WorkflowCode code)
 {
     public IEnumerable<Diagnostic> Check(IOperation operation)
     {
-        if (operation is IInvocationOperation call && IsTask(call.Type) && !IsOfDotNet(call.TargetMethod.ContainingType))
+        if (operation is IInvocationOperation call && StartsTasks(call))
         {
             // An await is no remedy in a handler or a condition, so those have their own rule.
             if (!IsAwaited(call) && code.MayCallJob(call) && !code.RunsOnlyIn(call, FunctionRole.SignalHandler, FunctionRole.Condition))
@@ -41,6 +41,11 @@ internal sealed class DiscardedTasks(WorkflowCode code)
             _ => CarrierOf(value) is { } carrier ? VariableOf(carrier) : null,
         };
 
+    /// <summary>Returns whether a call is where tasks come from, and does not only pass on those of other calls.</summary>
+    private static bool StartsTasks(IInvocationOperation call) =>
+        HasTasks(call.Type)
+        && (!PassesTasksOn(call) || call.Arguments.Any(one => one.Value.Unwrapped() is IAnonymousFunctionOperation { Symbol.IsAsync: true } or IMethodReferenceOperation));
+
     private bool IsAwaited(IOperation value, HashSet<IOperation> seen)
     {
         if (!seen.Add(value))
@@ -48,8 +53,13 @@ internal sealed class DiscardedTasks(WorkflowCode code)
             return false;
         }
 
-        if (CarrierOf(value) is { } carrier)
+        // The error for a race is enough.
+        if (IsTaskCall(value, "WhenAny"))
         {
+            return true;
+        }
+
+        if (CarrierOf(value) is { } carrier) {
             return IsAwaited(carrier, seen);
         }
 
@@ -63,6 +73,8 @@ internal sealed class DiscardedTasks(WorkflowCode code)
         return value.Parent switch
         {
             IExpressionStatementOperation or IBinaryOperation => false,
+            IArgumentOperation { Parameter: { } parameter, Parent: IInvocationOperation { IsVirtual: false } helper } when code.Source.BodyOf(helper.TargetMethod) is not null =>
+                code.Source.UsesOf(parameter).Exists(use => IsAwaited(use, seen)),
             IAssignmentOperation write => write.Target != value && write.Target is not IDiscardOperation,
             IPropertyReferenceOperation { Property.Name: "Count" or "Length" } => false,
             IInvocationOperation call => TargetOf(call) != value || call.Arguments.Any(one => one.Parameter?.RefKind == RefKind.Out),
@@ -95,5 +107,5 @@ internal sealed class DiscardedTasks(WorkflowCode code)
         || (IsOfDotNet(call.TargetMethod.ContainingType) && call.TargetMethod.MethodKind != MethodKind.DelegateInvoke && HasTasks(call.Type));
 
     private static bool HasTasks(ITypeSymbol? type) =>
-        IsTask(type) || (type is IArrayTypeSymbol array && HasTasks(array.ElementType)) || (type is INamedTypeSymbol named && named.TypeArguments.Any(HasTasks));
+        IsTask(type) || (type is IArrayTypeSymbol array && HasTasks(array.ElementType)) || (type is INamedTypeSymbol { TypeKind: not TypeKind.Delegate } named && named.TypeArguments.Any(HasTasks));
 }

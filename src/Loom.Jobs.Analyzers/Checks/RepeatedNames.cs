@@ -47,8 +47,7 @@ internal sealed class RepeatedNames(WorkflowCode code)
 
         if (IsCalledForEachItem(site) && site is not IInvocationOperation)
         {
-            return parameter is null;
-        }
+            return true; }
 
         if (site.Loops().Any(loop => !EndsLoop(site, loop) && !IsGuarded(site, loop)))
         {

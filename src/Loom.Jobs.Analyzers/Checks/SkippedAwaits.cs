@@ -32,7 +32,17 @@ internal sealed class SkippedAwaits(WorkflowCode code)
         {
             yield return Rules.Discarded.At(operation, isCertain: false, $"'{declared.Symbol.Name}' on some paths");
         }
+        else if (operation is ISimpleAssignmentOperation { Target: ILocalReferenceOperation last } write && IsOverwritten(last.Local, write))
+        {
+            yield return Rules.Discarded.At(operation, isCertain: false, $"'{last.Local.Name}' before the next round replaces it");
+        }
     }
+
+    private bool IsOverwritten(ILocalSymbol task, ISimpleAssignmentOperation write) =>
+        IsTask(task.Type)
+        && write.Parent is IExpressionStatementOperation
+        && write.Loops().Any(loop => !RepeatedNames.EndsLoop(write, loop) && code.Source.UsesOf(task).Count(loop.Contains) == 1)
+        && HasEffect(write.Value);
 
     /// <summary>Returns the race with a branch that uses a task which that branch has not started, or null.</summary>
     private IOperation? RaceAround(IOperation use, ISymbol task)

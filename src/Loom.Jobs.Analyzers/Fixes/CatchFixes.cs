@@ -66,7 +66,7 @@ internal static class CatchFixes
     {
         IOperation call = site.Operation;
         string start = $"{site.Job}.CleanUpAsync({site.NewCallName("clean-up")}, ";
-        IOperation first = call.Ancestors().TakeWhile(one => one != block).Last(one => one.Parent is IBlockOperation);
+        IOperation first = call.Ancestors().TakeWhile(one => one != block).LastOrDefault(one => one.Parent is IBlockOperation) ?? call.Statement();
         IOperation[] all = [.. first.Parent!.ChildOperations.SkipWhile(one => one != first).TakeWhile(one => !one.EndsAfter(lastCall) || one.Contains(lastCall))];
         Fix single = new Fix(CleanUpTitle).Replace(call.Syntax, $"{start}() => {call.Syntax})");
         if (call == lastCall && call.Parent is IAwaitOperation && call.Parent.Parent == first)
@@ -87,7 +87,7 @@ internal static class CatchFixes
     }
 
     private static bool CanMove(IOperation[] statements) =>
-        statements.Length > 0 && !statements.SelectMany(one => one.PartsInFunction()).Any(one => one is IReturnOperation or IThrowOperation || IsJobCall(one, "ContinueAsNewAsync"));
+        statements.Length > 0 && !statements[0].IsImplicit && !statements.SelectMany(one => one.PartsInFunction()).Any(one => one is IReturnOperation or IThrowOperation || IsJobCall(one, "ContinueAsNewAsync"));
 
     private static Fix Wrap(FixSite site, IOperation[] statements, string start)
     {

@@ -60,12 +60,22 @@ internal static class DiscardFixes
 
     private static IEnumerable<Fix> Await(IInvocationOperation call)
     {
-        if (DiscardedTasks.VariableOf(call) is ILocalSymbol variable)
+        ISymbol? stored = DiscardedTasks.VariableOf(call);
+        if (stored is not null && call.Consumer() is IAssignmentOperation write && SymbolOf(write.Target) is not null && IsTask(call.Type))
         {
+            return write.Parent == call.Statement() ? [new Fix(AwaitTitle).Insert(write.Parent.Syntax.Span.End, $"\nawait {stored.Name};")] : [];
+        }
+
+        if (stored is ILocalSymbol variable) {
             IOperation declared = call.Root().Descendants().Last(one => one.Parent is IBlockOperation && IsDeclaredIn(variable, one));
-            IOperation last = declared.Parent!.ChildOperations.Last(one => one == declared || (!one.IsFunction() && Mentions(one, variable)));
+            IOperation last = declared.Parent!.ChildOperations.Last(one => one == declared || (!one.IsFunction() && Fills(one, variable)));
             string[] forms = [variable.Name, $"Task.WhenAll({variable.Name})", $"Task.WhenAll({variable.Name}.Values)"];
-            int end = (IsTask(variable.Type) ? call.Statement() : last).Syntax.Span.End;
+            int end = last.Syntax.Span.End;
+            if (call.Syntax.Span.End > end)
+            {
+                return [];
+            }
+
             return forms.Select(tasks => new Fix(AwaitTitle).Insert(end, $"\nawait {tasks};"));
         }
 
@@ -77,6 +87,8 @@ internal static class DiscardFixes
         SyntaxNode statement = DiscardOf(value)!.Syntax;
         return [new Fix(AwaitTitle).Replace(statement, $"await {value.Syntax};"), new Fix(AwaitTitle).Replace(statement, $"await Task.WhenAll({value.Syntax});")];
     }
+
+    private static bool Fills(IOperation statement, ISymbol list) => statement.Descendants().Any(one => AreSame(list, PathOf(TargetOf(one)).FirstOrDefault()));
 
     /// <summary>Lets an endless loop race the rest of its function, which so stops the loop and sees its failure.</summary>
     private static IEnumerable<Fix> RaceAgainstRest(FixSite site, IInvocationOperation call)

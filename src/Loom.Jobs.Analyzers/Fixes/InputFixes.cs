@@ -21,7 +21,7 @@ internal static class InputFixes
         CapturedVariables captures = new(site.Code);
         List<IOperation> reads = [.. captures.ChangingReadsOf(step).Select(one => one.Read)];
         List<IOperation> functions = [.. StepFunction.Of(step, site.Code).Select(one => one.Argument)];
-        if (reads.Count == 0 || !functions.TrueForAll(one => one.Syntax is LambdaExpressionSyntax) || reads.Exists(read => !step.Contains(read) || captures.IsResultOf(step, read)))
+        if (!reads.Contains(site.Operation) || !functions.TrueForAll(one => one.Syntax is LambdaExpressionSyntax) || reads.Exists(read => !step.Contains(read) || captures.IsResultOf(step, read)))
         {
             yield break;
         }

@@ -31,6 +31,7 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
         IVariableDeclaratorOperation? variable = winner == call ? null : winner.Consumer()?.Parent as IVariableDeclaratorOperation;
         List<IOperation> uses = variable is null ? [winner] : site.Code.Source.UsesOf(variable.Symbol);
         uses.ForEach(NoteTest);
+        bool isPolled = winner.Parent is IExpressionStatementOperation && RewritePolls(site.NewVariable("winner"));
         List<string?> branches = tasks.ConvertAll(BranchOf);
         if (branches.Contains(null))
         {
@@ -38,8 +39,12 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
         }
 
         string race = $"await {site.Job}.RaceAsync({site.NewCallName("race")}, {string.Join(", ", branches)})";
-        if (variable is null)
+        if (isPolled)
         {
+            return fix.Replace(winner.Syntax, $"var {site.NewVariable("winner")} = {race}");
+        }
+
+        if (variable is null) {
             return RewriteWinner(winner, $"({race})", race) ? fix : null;
         }
 
@@ -58,6 +63,26 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
                 tests[test] = (index, test.OperatorKind == BinaryOperatorKind.Equals);
             }
         }
+    }
+
+    /// <summary>Takes <c>task.IsCompleted</c> in the statement after the race for the question whether that task has won.</summary>
+    /// <returns>Whether there is such a test.</returns>
+    private bool RewritePolls(string winner)
+    {
+        IEnumerable<IOperation> conditions = call.StatementsAfter().Take(1).SelectMany(one => one.PartsInFunction()).OfType<IConditionalOperation>().Select(one => one.Condition);
+        foreach (IOperation condition in conditions)
+        {
+            IOperation poll = (condition as IUnaryOperation)?.Operand ?? condition;
+            int index = tasks.FindIndex(task => Mentions(poll, SymbolOf(task)));
+            if (poll is IPropertyReferenceOperation { Property.Name: "IsCompleted" } && index >= 0)
+            {
+                tests[poll] = (index, true);
+                tests[condition] = (index, poll == condition);
+                fix.Replace(condition.Syntax, $"{winner}.Index {(poll == condition ? "==" : "!=")} {index}");
+            }
+        }
+
+        return tests.Count > 0;
     }
 
     private bool RewriteWinner(IOperation winner, string value, string? statement)

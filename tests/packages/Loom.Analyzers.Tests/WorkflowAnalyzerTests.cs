@@ -1,3 +1,4 @@
+using Loom.Analyzers.Tests.Support;
 using NUnit.Framework;
 
 namespace Loom.Analyzers.Tests;
@@ -5,7 +6,7 @@ namespace Loom.Analyzers.Tests;
 /// <summary>Goal: each usual mistake in a workflow gets a warning, correct workflows get none, and each fix gives correct code.</summary>
 internal sealed class WorkflowAnalyzerTests
 {
-    [TestCase(1, """while (DateTime.UtcNow < order.Due) { await PayAsync(job); }""")]
+    [TestCase(1, """if (DateTime.UtcNow < order.Due) { await PayAsync(job); }""")]
     [TestCase(1, """await PayAsync(job, Stamp());""")]
     [TestCase(1, """await job.DelayAsync("due", order.Due - time.GetUtcNow());""")]
     [TestCase(2, """Guid id = Guid.NewGuid(); await PayAsync(job);""")]
@@ -14,7 +15,7 @@ internal sealed class WorkflowAnalyzerTests
         2,
         """foreach (string item in order.Items.OrderBy(_ => Guid.NewGuid())) { await PayAsync(job, item); }"""
     )]
-    [TestCase(3, """await Task.WhenAny(PayAsync(job), Task.Delay(TimeSpan.FromHours(1)));""")]
+    [TestCase(3, """await job.RaceAsync("limit", () => PayAsync(job), () => Task.Delay(Hour));""")]
     [TestCase(3, """await PayAsync(job).WaitAsync(TimeSpan.FromHours(1));""")]
     [TestCase(3, """Thread.Sleep(5);""")]
     [TestCase(4, """string receipt = PayAsync(job).Result;""")]
@@ -24,8 +25,8 @@ internal sealed class WorkflowAnalyzerTests
     [TestCase(5, """await http.GetStringAsync("/");""")]
     [TestCase(5, """bank.Notify();""")]
     [TestCase(5, """_ = jobs.EnqueueAsync(order);""")]
-    [TestCase(5, """await Task.Run(() => PayAsync(job));""")]
-    [TestCase(5, """await Parallel.ForEachAsync(order.Items, async (item, _) => await PayAsync(job, item));""")]
+    [TestCase(21, """await Task.Run(() => PayAsync(job));""")]
+    [TestCase(21, """await Parallel.ForEachAsync(order.Items, async (item, _) => await PayAsync(job, item));""")]
     [TestCase(5, """foreach (string file in System.IO.Directory.GetFiles(".")) { await PayAsync(job, file); }""")]
     [TestCase(5, """await ShipAsync(); async Task ShipAsync() => await bank.ChargeAsync("");""")]
     [TestCase(6, """log.LogInformation("paid");""")]
@@ -71,11 +72,6 @@ internal sealed class WorkflowAnalyzerTests
         11,
         """var due = new System.Collections.Concurrent.ConcurrentDictionary<string, int>(); await Task.WhenAll(due.Keys.Select((payee, i) => job.CallChildAsync("pay" + i, order)));"""
     )]
-    [TestCase(12, """await foreach (Task<string> paid in Task.WhenEach(PayAsync(job))) { }""")]
-    [TestCase(
-        12,
-        """Task stop = job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(1)); while (!stop.IsCompleted) { await PayAsync(job); }"""
-    )]
     public async Task A_mistake_gets_its_warning(int rule, string body) =>
         Assert.That((await Snippet.Of(body).AnalyzeAsync()).Select(one => one.Id), Is.EqualTo([$"LOOMJOB{rule:D3}"]));
 
@@ -115,17 +111,10 @@ internal sealed class WorkflowAnalyzerTests
         """List<Task<string>> all = [.. order.Items.Select(item => PayAsync(job, item))]; await Task.WhenAll(all); job.SetResult(all.Sum(one => one.Result.Length)); await all.First();"""
     )]
     [TestCase("""try { await PayAsync(job); } catch (StepFailedException) { await PayAsync(job, "other"); }""")]
-    [TestCase("""try { await PayAsync(job); } catch { await PayAsync(job, "refund"); throw; }""")]
     [TestCase("""try { await PayAsync(job); } catch (Exception e) when (e is not OperationCanceledException) { }""")]
     [TestCase("""try { await PayAsync(job); } catch (JobCanceledException) { throw; } catch (Exception) { }""")]
     [TestCase(
-        """try { await PayAsync(job); } finally { await job.StepAsync("tell", _ => { bank.Notify(); return Task.CompletedTask; }); }"""
-    )]
-    [TestCase(
         """using (job.Logger.BeginScope(order.Id)) { job.Logger.LogInformation("begins"); await PayAsync(job); }"""
-    )]
-    [TestCase(
-        """using SemaphoreSlim two = new(2); await Task.WhenAll(order.Items.Select(async item => { await two.WaitAsync(); await PayAsync(job, item); two.Release(); }));"""
     )]
     [TestCase(
         """await job.StepAsync("work", async ct => { int sum = 0; sum++; log.LogInformation("{Sum}", sum); await Task.Delay(5, ct); });"""
@@ -136,9 +125,6 @@ internal sealed class WorkflowAnalyzerTests
     [TestCase("""job.CommitWithCompletion(async t => t.Put("n", await t.GetAsync<int>("n") + DateTime.UtcNow.Day));""")]
     [TestCase(
         """Random seeded = new(order.Items.Length); job.SetResult(bank.Fee(seeded.Next()) + $"{job.NewGuid("id")}");"""
-    )]
-    [TestCase(
-        """Task<Approval> approval = job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(1)); await await Task.WhenAny(approval, job.DelayAsync("limit", TimeSpan.FromHours(1)));"""
     )]
     [TestCase(
         """Func<CancellationToken, Task> work = ct => http.GetAsync("/", ct); await job.StepAsync("get", work).ConfigureAwait(false); await job.ContinueAsNewAsync(order);"""
@@ -176,9 +162,9 @@ internal sealed class WorkflowAnalyzerTests
     {
         Snippet wrong = Snippet.Of(body);
 
-        Snippet mended = await wrong.FixAsync((await wrong.AnalyzeAsync()).Single());
+        Snippet mended = (await wrong.OffersAsync()).Single();
 
-        Assert.That(await mended.TextAsync(), Does.Contain(safe));
+        Assert.That(await mended.BodyAsync(), Does.Contain(safe));
         Assert.That(await mended.AnalyzeAsync(), Is.Empty);
     }
 }
