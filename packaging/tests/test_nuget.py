@@ -120,6 +120,12 @@ class Packages(Case):
         self.write_project(project, "Microsoft.NET.Sdk", "Library", ["Loom.Jobs"])
         self.assertIn("LOOMJOB001", run("dotnet", "build", project, "-v", "q", env=QUICK | {"RunAnalyzers": "true"}))
 
+    def test_the_packages_that_bring_jobs_do_not_exclude_its_analyzer(self):
+        for name in "Loom.AspNetCore", "Loom.Testing":
+            needed = dependencies(self.feed, name)["Loom.Jobs"]
+            self.assertNotIn("Analyzers", needed.get("exclude", ""))
+            self.assertRegex(needed.get("include", "All"), "All|Analyzers")
+
     def test_a_program_that_refers_to_the_store_alone_runs(self):
         project = self.folder / "program"
         project.mkdir()

@@ -45,9 +45,11 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
         WorkflowWalker walker = new(code, model.SyntaxTree, file.ReportDiagnostic);
         foreach (SyntaxNode node in root.DescendantNodes())
         {
-            if (node is BaseMethodDeclarationSyntax or LocalFunctionStatementSyntax or AnonymousFunctionExpressionSyntax
+            if (
+                node is BaseMethodDeclarationSyntax or LocalFunctionStatementSyntax or AnonymousFunctionExpressionSyntax
                 && model.GetOperation(node, file.CancellationToken) is { } function
-                && IsWorkflow(function, code))
+                && IsWorkflow(function, code)
+            )
             {
                 walker.VisitFunction(function);
             }
@@ -59,7 +61,12 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
     }
 
     private static bool IsConstruction(SyntaxNode node) =>
-        node is ConstructorDeclarationSyntax or EqualsValueClauseSyntax { Parent: PropertyDeclarationSyntax or { Parent.Parent: FieldDeclarationSyntax } };
+        node
+            is ConstructorDeclarationSyntax
+                or EqualsValueClauseSyntax
+                {
+                    Parent: PropertyDeclarationSyntax or { Parent.Parent: FieldDeclarationSyntax }
+                };
 
     private static bool IsCreatedInEachReplay(SyntaxNode node, SemanticModel model, JobHolders holders) =>
         node.FirstAncestorOrSelf<TypeDeclarationSyntax>() is { } type
@@ -73,7 +80,10 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
     private static bool IsWorkflow(IOperation function, WorkflowCode code)
     {
         // The walker comes to the other lambdas and local functions from the method around them.
-        if (function.Method() is not { } method || (function.IsFunction() && !method.Parameters.Any(one => code.HoldsJob(one.Type))))
+        if (
+            function.Method() is not { } method
+            || (function.IsFunction() && !method.Parameters.Any(one => code.HoldsJob(one.Type)))
+        )
         {
             return false;
         }

@@ -1,8 +1,8 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
@@ -19,13 +19,17 @@ internal static class CancelCatches
 
     public static Answer GetsCancel(ICatchClauseOperation clause)
     {
-        IEnumerable<ICatchClauseOperation> earlier = ((ITryOperation)clause.Parent!).Catches.TakeWhile(one => one != clause);
+        IEnumerable<ICatchClauseOperation> earlier = ((ITryOperation)clause.Parent!).Catches.TakeWhile(one =>
+            one != clause
+        );
         return earlier.Any(one => Matches(one) == Answer.Yes) ? Answer.No : Matches(clause);
     }
 
-    public static bool IsCatchAll(ITypeSymbol? type) => NameOf(type) is "System.Object" or "System.Exception" or "System.SystemException";
+    public static bool IsCatchAll(ITypeSymbol? type) =>
+        NameOf(type) is "System.Object" or "System.Exception" or "System.SystemException";
 
-    public static bool IsCancel(ITypeSymbol? type) => NameOf(type) is "System.OperationCanceledException" or "Loom.Jobs.JobCanceledException";
+    public static bool IsCancel(ITypeSymbol? type) =>
+        NameOf(type) is "System.OperationCanceledException" or "Loom.Jobs.JobCanceledException";
 
     private static Answer Matches(ICatchClauseOperation clause) =>
         And(Matches(clause.ExceptionType), clause.Filter is null ? Answer.Yes : Passes(clause.Filter));
@@ -42,15 +46,28 @@ internal static class CancelCatches
             IRecursivePatternOperation pattern => And(Matches(pattern.MatchedType), Answer.Perhaps),
             INegatedPatternOperation negated => Not(Passes(negated.Pattern)),
             IUnaryOperation { OperatorKind: UnaryOperatorKind.Not } negated => Not(Passes(negated.Operand)),
-            IBinaryPatternOperation { OperatorKind: BinaryOperatorKind.And } or IBinaryOperation { OperatorKind: BinaryOperatorKind.ConditionalAnd } => filter.ChildOperations.Min(Passes),
-            IBinaryPatternOperation or IBinaryOperation { OperatorKind: BinaryOperatorKind.ConditionalOr } => filter.ChildOperations.Max(Passes),
+            IBinaryPatternOperation { OperatorKind: BinaryOperatorKind.And }
+            or IBinaryOperation { OperatorKind: BinaryOperatorKind.ConditionalAnd } => filter.ChildOperations.Min(
+                Passes
+            ),
+            IBinaryPatternOperation or IBinaryOperation { OperatorKind: BinaryOperatorKind.ConditionalOr } =>
+                filter.ChildOperations.Max(Passes),
             _ => Answer.Perhaps,
         };
 
     private static bool IsCaught(IOperation value) =>
-        AreSame(SymbolOf(value.Unwrapped()), value.Ancestors().OfType<ICatchClauseOperation>().First().Locals.FirstOrDefault());
+        AreSame(
+            SymbolOf(value.Unwrapped()),
+            value.Ancestors().OfType<ICatchClauseOperation>().First().Locals.FirstOrDefault()
+        );
 
     private static Answer And(Answer one, Answer other) => one < other ? one : other;
 
-    private static Answer Not(Answer answer) => answer switch { Answer.Yes => Answer.No, Answer.No => Answer.Yes, _ => Answer.Perhaps };
+    private static Answer Not(Answer answer) =>
+        answer switch
+        {
+            Answer.Yes => Answer.No,
+            Answer.No => Answer.Yes,
+            _ => Answer.Perhaps,
+        };
 }

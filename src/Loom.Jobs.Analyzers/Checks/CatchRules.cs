@@ -1,8 +1,8 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
@@ -14,12 +14,18 @@ internal sealed class CatchRules(WorkflowCode code)
 {
     public IEnumerable<Diagnostic> Check(IOperation operation)
     {
-        if (operation is IPropertyReferenceOperation { Property.Name: "InnerException" } read && NameOf(read.Instance?.Type) == "Loom.Jobs.StepFailedException")
+        if (
+            operation is IPropertyReferenceOperation { Property.Name: "InnerException" } read
+            && NameOf(read.Instance?.Type) == "Loom.Jobs.StepFailedException"
+        )
         {
             yield return Rules.WrongCatch.At(read, "TException");
         }
 
-        if (operation is not ICatchClauseOperation { Parent: ITryOperation attempt } clause || !code.MayCallJob(attempt.Body))
+        if (
+            operation is not ICatchClauseOperation { Parent: ITryOperation attempt } clause
+            || !code.MayCallJob(attempt.Body)
+        )
         {
             yield break;
         }
@@ -37,13 +43,21 @@ internal sealed class CatchRules(WorkflowCode code)
     private bool SwallowsCancel(ICatchClauseOperation clause)
     {
         // A block that calls the job is a matter for the rule on clean-ups.
-        if (!CancelCatches.IsCatchAll(clause.ExceptionType) || CancelCatches.GetsCancel(clause) == CancelCatches.Answer.No || code.MayCallJob(clause.Handler))
+        if (
+            !CancelCatches.IsCatchAll(clause.ExceptionType)
+            || CancelCatches.GetsCancel(clause) == CancelCatches.Answer.No
+            || code.MayCallJob(clause.Handler)
+        )
         {
             return false;
         }
 
         ISymbol? exception = clause.Locals.FirstOrDefault();
-        bool choosesByException = clause.Handler.Descendants().OfType<IConditionalOperation>().Select(one => one.Condition).Append(clause.Filter)
+        bool choosesByException = clause
+            .Handler.Descendants()
+            .OfType<IConditionalOperation>()
+            .Select(one => one.Condition)
+            .Append(clause.Filter)
             .Any(condition => condition is not null && Mentions(condition, exception));
         ControlFlowAnalysis flow = clause.SemanticModel!.AnalyzeControlFlow(clause.Handler.Syntax);
         bool goesOn = flow.EndPointIsReachable || !flow.ExitPoints.IsEmpty;
@@ -51,18 +65,25 @@ internal sealed class CatchRules(WorkflowCode code)
     }
 
     private static bool IsThrownByJob(ITypeSymbol type) =>
-        CancelCatches.IsCatchAll(type) || CancelCatches.IsCancel(type) || NameOf(type) is "Loom.Jobs.StepFailedException" or "Loom.Jobs.JobFailedException";
+        CancelCatches.IsCatchAll(type)
+        || CancelCatches.IsCancel(type)
+        || NameOf(type) is "Loom.Jobs.StepFailedException" or "Loom.Jobs.JobFailedException";
 
-    /// <summary>Returns whether an operation may throw an exception of its own, as the parsing of a result does.</summary>
+    /// <summary>
+    /// Returns whether an operation may throw an exception of its own, as the parsing of a result does.
+    /// </summary>
     private bool MayThrowItself(IOperation operation) =>
         operation switch
         {
             IThrowOperation or IArrayElementReferenceOperation or IConversionOperation { IsImplicit: false } => true,
             IPropertyReferenceOperation { Property.IsIndexer: true } => true,
-            IBinaryOperation { IsChecked: true } or IBinaryOperation { OperatorKind: BinaryOperatorKind.Divide } => true,
+            IBinaryOperation { IsChecked: true } or IBinaryOperation { OperatorKind: BinaryOperatorKind.Divide } =>
+                true,
             IObjectCreationOperation { Type.IsRecord: false } => true,
-            IInvocationOperation { TargetMethod.ContainingType: var type } call =>
-                !IsContext(type) && !IsTask(type) && NameOf(type) != "System.TimeSpan" && (code.Source.CalleeOf(call) is null || code.IsService(call.Instance)),
+            IInvocationOperation { TargetMethod.ContainingType: var type } call => !IsContext(type)
+                && !IsTask(type)
+                && NameOf(type) != "System.TimeSpan"
+                && (code.Source.CalleeOf(call) is null || code.IsService(call.Instance)),
             _ => false,
         };
 }

@@ -1,8 +1,8 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
@@ -17,12 +17,19 @@ internal sealed class DiscardedTasks(WorkflowCode code)
         if (operation is IInvocationOperation call && StartsTasks(call))
         {
             // An await is no remedy in a handler or a condition, so those have their own rule.
-            if (!IsAwaited(call) && code.MayCallJob(call) && !code.RunsOnlyIn(call, FunctionRole.SignalHandler, FunctionRole.Condition))
+            if (
+                !IsAwaited(call)
+                && code.MayCallJob(call)
+                && !code.RunsOnlyIn(call, FunctionRole.SignalHandler, FunctionRole.Condition)
+            )
             {
                 yield return Rules.Discarded.At(call, $"the task of {call.TargetMethod.Name}");
             }
         }
-        else if ((operation.IsFunction() || operation is IMethodBodyOperation) && operation.Method() is { IsAsync: true, ReturnsVoid: true })
+        else if (
+            (operation.IsFunction() || operation is IMethodBodyOperation)
+            && operation.Method() is { IsAsync: true, ReturnsVoid: true }
+        )
         {
             yield return Rules.Discarded.At(operation, "an async function that returns void and not Task");
         }
@@ -30,6 +37,14 @@ internal sealed class DiscardedTasks(WorkflowCode code)
 
     /// <summary>Returns whether any code may await a task, or the tasks of a collection.</summary>
     public bool IsAwaited(IOperation value) => IsAwaited(value, []);
+
+    /// <summary>
+    /// Recognizes <c>async item => PayAsync(item)</c>. Its caller awaits only the lambda, which ends at once.
+    /// </summary>
+    public static bool IsWrappedByMistake(IOperation task) =>
+        task.Parent is IReturnOperation { IsImplicit: true }
+        && task.Function().Method() is { IsAsync: true }
+        && IsTask(task.Type);
 
     /// <summary>Returns the variable that a task is first stored in, alone or among others, or null.</summary>
     public static ISymbol? VariableOf(IOperation value) =>
@@ -41,14 +56,23 @@ internal sealed class DiscardedTasks(WorkflowCode code)
             _ => CarrierOf(value) is { } carrier ? VariableOf(carrier) : null,
         };
 
-    /// <summary>Returns whether a call is where tasks come from, and does not only pass on those of other calls.</summary>
+    /// <summary>
+    /// Returns whether a call is where tasks come from, and does not only pass on those of other calls.
+    /// </summary>
     private static bool StartsTasks(IInvocationOperation call) =>
         HasTasks(call.Type)
-        && (!PassesTasksOn(call) || call.Arguments.Any(one => one.Value.Unwrapped() is IAnonymousFunctionOperation { Symbol.IsAsync: true } or IMethodReferenceOperation));
+        && (
+            !PassesTasksOn(call)
+            || call.Arguments.Any(one =>
+                one.Value.Unwrapped()
+                    is IAnonymousFunctionOperation { Symbol.IsAsync: true }
+                        or IMethodReferenceOperation
+            )
+        );
 
     private bool IsAwaited(IOperation value, HashSet<IOperation> seen)
     {
-        if (!seen.Add(value))
+        if (!seen.Add(value) || IsWrappedByMistake(value))
         {
             return false;
         }
@@ -59,7 +83,8 @@ internal sealed class DiscardedTasks(WorkflowCode code)
             return true;
         }
 
-        if (CarrierOf(value) is { } carrier) {
+        if (CarrierOf(value) is { } carrier)
+        {
             return IsAwaited(carrier, seen);
         }
 
@@ -73,11 +98,23 @@ internal sealed class DiscardedTasks(WorkflowCode code)
         return value.Parent switch
         {
             IExpressionStatementOperation or IBinaryOperation => false,
-            IArgumentOperation { Parameter: { } parameter, Parent: IInvocationOperation { IsVirtual: false } helper } when code.Source.BodyOf(helper.TargetMethod) is not null =>
-                code.Source.UsesOf(parameter).Exists(use => IsAwaited(use, seen)),
+            IIsPatternOperation
+            {
+                Pattern: IConstantPatternOperation or INegatedPatternOperation { Pattern: IConstantPatternOperation }
+            } => false,
+            IArgumentOperation
+            {
+                Parent: IInvocationOperation { TargetMethod.Name: "Any" or "Count", Arguments.Length: 1 }
+            } => false,
+            IForEachLoopOperation loop => loop.Locals.SelectMany(code.Source.UsesOf).Any(use => IsAwaited(use, seen)),
+            IArgumentOperation { Parameter: { } parameter, Parent: IInvocationOperation { IsVirtual: false } helper }
+                when code.Source.BodyOf(helper.TargetMethod) is not null => code
+                .Source.UsesOf(parameter)
+                .Exists(use => IsAwaited(use, seen)),
             IAssignmentOperation write => write.Target != value && write.Target is not IDiscardOperation,
             IPropertyReferenceOperation { Property.Name: "Count" or "Length" } => false,
-            IInvocationOperation call => TargetOf(call) != value || call.Arguments.Any(one => one.Parameter?.RefKind == RefKind.Out),
+            IInvocationOperation call => TargetOf(call) != value
+                || call.Arguments.Any(one => one.Parameter?.RefKind == RefKind.Out),
             _ => true,
         };
     }
@@ -88,12 +125,24 @@ internal sealed class DiscardedTasks(WorkflowCode code)
         || variable.DeclaredAccessibility is not (Accessibility.Private or Accessibility.NotApplicable)
         || code.Source.ValuesOf(variable).Any(one => !IsTask(one.Type) && PathOf(one).Count > 0);
 
-    /// <summary>Returns the expression around a value that still contains its tasks, such as a list of them, or null.</summary>
+    /// <summary>
+    /// Returns the expression around a value that still contains its tasks, such as a list of them, or null.
+    /// </summary>
     private static IOperation? CarrierOf(IOperation value) =>
         value.Parent switch
         {
-            IConversionOperation or IConditionalOperation or IConditionalAccessOperation or ICoalesceOperation or ISwitchExpressionArmOperation or ISwitchExpressionOperation => value.Parent,
-            IArrayInitializerOperation or IArrayCreationOperation or IArrayElementReferenceOperation or ICollectionExpressionOperation or ISpreadOperation or ITupleOperation => value.Parent,
+            IConversionOperation
+            or IConditionalOperation
+            or IConditionalAccessOperation
+            or ICoalesceOperation
+            or ISwitchExpressionArmOperation
+            or ISwitchExpressionOperation => value.Parent,
+            IArrayInitializerOperation
+            or IArrayCreationOperation
+            or IArrayElementReferenceOperation
+            or ICollectionExpressionOperation
+            or ISpreadOperation
+            or ITupleOperation => value.Parent,
             IArgumentOperation { Parent.Parent: IObjectOrCollectionInitializerOperation list } => list.Parent,
             IArgumentOperation { Parent: IInvocationOperation call } when PassesTasksOn(call) => call,
             IInvocationOperation call when PassesTasksOn(call) => call,
@@ -104,8 +153,15 @@ internal sealed class DiscardedTasks(WorkflowCode code)
 
     private static bool PassesTasksOn(IInvocationOperation call) =>
         IsTaskCall(call, "ConfigureAwait")
-        || (IsOfDotNet(call.TargetMethod.ContainingType) && call.TargetMethod.MethodKind != MethodKind.DelegateInvoke && HasTasks(call.Type));
+        || (
+            IsOfDotNet(call.TargetMethod.ContainingType)
+            && call.TargetMethod.MethodKind != MethodKind.DelegateInvoke
+            && HasTasks(call.Type)
+        );
 
-    private static bool HasTasks(ITypeSymbol? type) =>
-        IsTask(type) || (type is IArrayTypeSymbol array && HasTasks(array.ElementType)) || (type is INamedTypeSymbol { TypeKind: not TypeKind.Delegate } named && named.TypeArguments.Any(HasTasks));
+    /// <summary>Returns whether a type is a task, or a collection or tuple with tasks.</summary>
+    public static bool HasTasks(ITypeSymbol? type) =>
+        IsTask(type)
+        || (type is IArrayTypeSymbol array && HasTasks(array.ElementType))
+        || (type is INamedTypeSymbol { TypeKind: not TypeKind.Delegate } named && named.TypeArguments.Any(HasTasks));
 }

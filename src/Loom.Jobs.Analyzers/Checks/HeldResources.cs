@@ -1,12 +1,14 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
-/// <summary>Finds a <c>using</c> that spans a call of the job. It is never disposed of if the job is suspended.</summary>
+/// <summary>
+/// Finds a <c>using</c> that spans a call of the job. It is never disposed of if the job is suspended.
+/// </summary>
 internal sealed class HeldResources(WorkflowCode code)
 {
     public IEnumerable<Diagnostic> Check(IOperation operation)
@@ -14,7 +16,9 @@ internal sealed class HeldResources(WorkflowCode code)
         IOperation? resource = operation switch
         {
             IUsingOperation block when code.MayCallJob(block.Body) => block.Resources,
-            IUsingDeclarationOperation line when line.StatementsAfter().TakeWhile(line.Parent!.Contains).Any(code.MayCallJob) => line.DeclarationGroup,
+            IUsingDeclarationOperation line
+                when line.StatementsAfter().TakeWhile(line.Parent!.Contains).Any(code.MayCallJob) =>
+                line.DeclarationGroup,
             _ => null,
         };
         if (resource is not null && !IsHarmless(OriginOf(resource) ?? resource))
@@ -28,10 +32,16 @@ internal sealed class HeldResources(WorkflowCode code)
     /// which the last replay disposes of.
     /// </summary>
     private bool IsHarmless(IOperation resource) =>
-        resource.DescendantsAndSelf().Any(one => one switch
-        {
-            IInvocationOperation call => call.TargetMethod.Name is "BeginScope" or "StartActivity" || (code.SharesJob(call) && !IsJobCall(call, "NewGuid")),
-            IObjectCreationOperation => code.HoldsJob(one.Type) || NameOf(one.Type) is "System.Threading.SemaphoreSlim" or "System.IO.MemoryStream",
-            _ => false,
-        });
+        resource
+            .DescendantsAndSelf()
+            .Any(one =>
+                one switch
+                {
+                    IInvocationOperation call => call.TargetMethod.Name is "BeginScope" or "StartActivity"
+                        || (code.SharesJob(call) && !IsJobCall(call, "NewGuid")),
+                    IObjectCreationOperation => code.HoldsJob(one.Type)
+                        || NameOf(one.Type) is "System.Threading.SemaphoreSlim" or "System.IO.MemoryStream",
+                    _ => false,
+                }
+            );
 }

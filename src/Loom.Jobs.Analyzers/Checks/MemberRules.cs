@@ -1,12 +1,14 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
-/// <summary>Finds the calls and properties that a workflow must use only in a step, such as the clock and I/O.</summary>
+/// <summary>
+/// Finds the calls and properties that a workflow must use only in a step, such as the clock and I/O.
+/// </summary>
 /// <remarks>
 /// Well-known members of .NET are listed by name. For all other calls, <see cref="HasEffect"/> guesses from their
 /// shape. A guess can be wrong, which is why these rules are warnings and not errors.
@@ -32,7 +34,8 @@ internal sealed class MemberRules(WorkflowCode code)
         {
             IInvocationOperation call => OfCall(call),
             IPropertyReferenceOperation read => OfProperty(read),
-            IObjectCreationOperation { Arguments.Length: > 0 } when NameOf(operation.Type) == "System.Threading.CancellationTokenSource" => Rules.Delay,
+            IObjectCreationOperation { Arguments.Length: > 0 }
+                when NameOf(operation.Type) == "System.Threading.CancellationTokenSource" => Rules.Delay,
             _ => null,
         };
 
@@ -42,7 +45,12 @@ internal sealed class MemberRules(WorkflowCode code)
     /// </summary>
     private (DiagnosticDescriptor Rule, IOperation Cause)? InOtherFile(IInvocationOperation call)
     {
-        if (code.Source.CalleeOf(call) is not { } body || body.Syntax.SyntaxTree == call.Syntax.SyntaxTree || code.IsService(call.Instance) || code.CallsJob(body))
+        if (
+            code.Source.CalleeOf(call) is not { } body
+            || body.Syntax.SyntaxTree == call.Syntax.SyntaxTree
+            || code.IsService(call.Instance)
+            || code.CallsJob(body)
+        )
         {
             return null;
         }
@@ -78,15 +86,32 @@ internal sealed class MemberRules(WorkflowCode code)
             ("System.TimeProvider", "GetUtcNow" or "GetLocalNow" or "GetTimestamp" or "GetElapsedTime") => Rules.Time,
             ("System.Diagnostics.Stopwatch", "GetTimestamp" or "GetElapsedTime") => Rules.Time,
             ("System.Guid", "NewGuid" or "CreateVersion7") => Rules.Random,
-            ("System.Security.Cryptography.RandomNumberGenerator", _) or ("System.IO.Path", "GetRandomFileName") => Rules.Random,
+            ("System.Security.Cryptography.RandomNumberGenerator", _) or ("System.IO.Path", "GetRandomFileName") =>
+                Rules.Random,
             ("System.Random", _) => IsSeeded(receiver) ? null : Rules.Random,
-            ("System.Threading.Thread", "Sleep") or ("System.Threading.CancellationTokenSource", "CancelAfter") => Rules.Delay,
-            ("System.Threading.Tasks.Task", "Delay" or "WaitAsync") or ("System.Threading.PeriodicTimer", "WaitForNextTickAsync") => Rules.Delay,
+            ("System.Threading.Thread", "Sleep") or ("System.Threading.CancellationTokenSource", "CancelAfter") =>
+                Rules.Delay,
+            ("System.Threading.Tasks.Task", "Delay" or "WaitAsync")
+            or ("System.Threading.PeriodicTimer", "WaitForNextTickAsync") => Rules.Delay,
             ("System.Threading.Tasks.Task", "Run") => Rules.Effect,
-            ("System.Threading.Tasks.Task" or "System.Threading.Tasks.ValueTask" or "System.Threading.Tasks.TaskExtensions", _) => null,
-            ("System.Threading.SemaphoreSlim" or "System.Threading.Monitor" or "System.Threading.Lock", "Wait" or "WaitAsync" or "Enter") => receiver is ILocalReferenceOperation ? null : Rules.Leak,
-            _ when NameOf(receiver?.Type) == "Microsoft.Extensions.Logging.ILogger" =>
-                MayBeJobsLogger(receiver!) || method.Name is "IsEnabled" or "BeginScope" ? null : Rules.Logging,
+            (
+                "System.Threading.Tasks.Task"
+                    or "System.Threading.Tasks.ValueTask"
+                    or "System.Threading.Tasks.TaskExtensions",
+                _
+            ) => null,
+            (
+                "System.Threading.SemaphoreSlim"
+                    or "System.Threading.Monitor"
+                    or "System.Threading.Lock",
+                "Wait"
+                    or "WaitAsync"
+                    or "Enter"
+            ) => receiver is ILocalReferenceOperation ? null : Rules.Leak,
+            _ when NameOf(receiver?.Type) == "Microsoft.Extensions.Logging.ILogger" => MayBeJobsLogger(receiver!)
+            || method.Name is "IsEnabled" or "BeginScope"
+                ? null
+                : Rules.Logging,
             _ => HasEffect(call, receiver) ? Rules.Effect : null,
         };
     }
@@ -104,19 +129,31 @@ internal sealed class MemberRules(WorkflowCode code)
         // The code of a helper is checked line by line. Any other method that gets the job, and any delegate, may be a
         // part of the workflow too. If it is not, the check at run time finds that out.
         IOperation? body = code.Source.CalleeOf(call);
-        if ((body is not null && !code.IsService(call.Instance)) || code.SharesJob(call) || method.MethodKind == MethodKind.DelegateInvoke || IsPure(method))
+        if (
+            (body is not null && !code.IsService(call.Instance))
+            || code.SharesJob(call)
+            || method.MethodKind == MethodKind.DelegateInvoke
+            || IsPure(method)
+        )
         {
             return false;
         }
 
         bool isStore =
-            NameOf(receiver?.Type) is "Loom.LoomMap" or "Loom.LoomStore" or "Loom.ILoomStore" or "Loom.ILoomReplica" or "Loom.ILoomLocalStore"
+            NameOf(receiver?.Type)
+                is "Loom.LoomMap"
+                    or "Loom.LoomStore"
+                    or "Loom.ILoomStore"
+                    or "Loom.ILoomReplica"
+                    or "Loom.ILoomLocalStore"
             || NameOf(receiver?.Type?.BaseType) == "Loom.LoomMap";
 
         // A method of a service that returns nothing is called for its effect, unless it only checks its arguments.
         return IsAwaitable(call.Type)
             || (isStore && method.Name.StartsWith("Get", StringComparison.Ordinal))
-            || (method.ReturnsVoid && code.IsService(receiver) && (body is null || code.Reach(body).Any(MayChangeWorld)));
+            || (
+                method.ReturnsVoid && code.IsService(receiver) && (body is null || code.Reach(body).Any(MayChangeWorld))
+            );
     }
 
     private bool MayChangeWorld(IOperation operation) =>
@@ -125,12 +162,18 @@ internal sealed class MemberRules(WorkflowCode code)
 
     private static bool IsPure(IMethodSymbol method) =>
         method.ContainingType.Name != "Console"
-        && method.ContainingNamespace.ToString() is "System" or "System.Linq" or "System.Text" or "System.Text.RegularExpressions" or "System.Collections.Generic" or "System.Collections.Concurrent"
+        && method.ContainingNamespace.ToString()
+            is "System"
+                or "System.Linq"
+                or "System.Text"
+                or "System.Text.RegularExpressions"
+                or "System.Collections.Generic"
+                or "System.Collections.Concurrent"
         && method.MethodKind != MethodKind.DelegateInvoke;
 
     /// <summary>
-    /// Returns whether a logger may be <c>job.Logger</c>, which does not repeat lines in a replay. A local variable or a
-    /// parameter of a helper method may hold that one.
+    /// Returns whether a logger may be <c>job.Logger</c>, which does not repeat lines in a replay. A local variable or
+    /// a parameter of a helper method may hold that one.
     /// </summary>
     private bool MayBeJobsLogger(IOperation logger) =>
         SymbolOf(logger) switch
@@ -140,6 +183,9 @@ internal sealed class MemberRules(WorkflowCode code)
             _ => !code.IsService(logger),
         };
 
-    /// <summary>Returns whether a <c>Random</c> was created with a seed, and so produces the same values in each replay.</summary>
-    private static bool IsSeeded(IOperation? random) => OriginOf(random) is IObjectCreationOperation { Arguments.Length: > 0 };
+    /// <summary>
+    /// Returns whether a <c>Random</c> was created with a seed, and so produces the same values in each replay.
+    /// </summary>
+    private static bool IsSeeded(IOperation? random) =>
+        OriginOf(random) is IObjectCreationOperation { Arguments.Length: > 0 };
 }

@@ -1,53 +1,81 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
-/// <summary>Finds a call with a constant name that runs once for each round of a loop, or each item of a fan-out.</summary>
+/// <summary>
+/// Finds a call with a constant name that runs once for each round of a loop, or each item of a fan-out.
+/// </summary>
 internal sealed class RepeatedNames(WorkflowCode code)
 {
     public IEnumerable<Diagnostic> Check(IOperation operation)
     {
-        if (IsJobCall(operation, "StepAsync", "DelayAsync", "CallChildAsync", "NewGuid")
+        if (
+            IsJobCall(operation, "StepAsync", "DelayAsync", "CallChildAsync", "NewGuid")
             && ((IInvocationOperation)operation).Argument("name") is { } name
-            && IsRepeated(operation, name, []))
+            && IsRepeated(operation, name, [])
+        )
         {
-            yield return Rules.RepeatedName.At(name, name.Syntax.ToString());
+            yield return Rules.RepeatedName.At(name);
         }
     }
 
     public static bool IsCalledForEachItem(IOperation function) =>
         function.PassedTo() is { } call
-        && (IsJobCall(call, "FanOutAsync") ? call.Argument("items") is not null : call.TargetMethod.Name is "Select" or "SelectMany" or "ConvertAll" or "ForEach");
+        && (
+            IsJobCall(call, "FanOutAsync")
+                ? call.Argument("items") is not null
+                : call.TargetMethod.Name is "Select" or "SelectMany" or "ConvertAll" or "ForEach"
+        );
 
     /// <summary>Returns whether a loop has no further round after a call, whether the call fails or not.</summary>
     public static bool EndsLoop(IOperation call, ILoopOperation loop)
     {
-        bool isRetried = call.Ancestors().TakeWhile(one => one != loop).OfType<ITryOperation>().Any(one => one.Body.Contains(call) && !one.Catches.IsEmpty);
-        return !isRetried && call.StatementsAfter().Prepend(call.Statement()).TakeWhile(loop.Contains).Any(one => one switch
-        {
-            IReturnOperation or IThrowOperation => one.Kind != OperationKind.YieldReturn,
-            IBranchOperation { BranchKind: BranchKind.Break } jump => jump.GetCorrespondingOperation() == loop,
-            IExpressionStatementOperation { Operation: IAwaitOperation wait } => IsJobCall(wait.Operation, "ContinueAsNewAsync"),
-            _ => false,
-        });
+        bool isRetried = call.Ancestors()
+            .TakeWhile(one => one != loop)
+            .OfType<ITryOperation>()
+            .Any(one => one.Body.Contains(call) && !one.Catches.IsEmpty);
+        return !isRetried
+            && call.StatementsAfter()
+                .Prepend(call.Statement())
+                .TakeWhile(loop.Contains)
+                .Any(one =>
+                    one switch
+                    {
+                        IReturnOperation or IThrowOperation => one.Kind != OperationKind.YieldReturn,
+                        IBranchOperation { BranchKind: BranchKind.Break } jump => jump.GetCorrespondingOperation()
+                            == loop,
+                        IExpressionStatementOperation { Operation: IAwaitOperation wait } => IsJobCall(
+                            wait.Operation,
+                            "ContinueAsNewAsync"
+                        ),
+                        _ => false,
+                    }
+                );
     }
 
-    /// <summary>Follows a call outwards through the callers of its helper, and its name through their arguments.</summary>
+    /// <summary>
+    /// Follows a call outwards through the callers of its helper, and its name through their arguments.
+    /// </summary>
     private bool IsRepeated(IOperation site, IOperation name, HashSet<IOperation> seen)
     {
         IParameterSymbol? parameter = (name as IParameterReferenceOperation)?.Parameter;
-        if ((parameter is null && !name.ConstantValue.HasValue) || !seen.Add(site))
+        if (
+            (parameter is null && !name.ConstantValue.HasValue)
+            || WorkflowCode.IsWholeWorkflow(site)
+            || !seen.Add(site)
+        )
         {
             return false;
         }
 
         if (IsCalledForEachItem(site) && site is not IInvocationOperation)
         {
-            return true; }
+            return true;
+        }
 
         if (site.Loops().Any(loop => !EndsLoop(site, loop) && !IsGuarded(site, loop)))
         {
@@ -62,21 +90,31 @@ internal sealed class RepeatedNames(WorkflowCode code)
 
         if (function is IAnonymousFunctionOperation)
         {
-            return (parameter is null || !IsDeclaredIn(parameter, function)) && IsRepeated(function, name, seen);
+            return !AreSame(parameter?.ContainingSymbol, function.Method()) && IsRepeated(function, name, seen);
         }
 
-        return code.CallersOf(function).Exists(caller =>
-            (parameter is null ? name : (caller as IInvocationOperation)?.Argument(parameter.Name)) is { } passed && IsRepeated(caller, passed, seen));
+        return code.CallersOf(function)
+            .Exists(caller =>
+                (parameter is null ? name : (caller as IInvocationOperation)?.Argument(parameter.Name)) is { } passed
+                && IsRepeated(caller, passed, seen)
+            );
     }
 
-    /// <summary>Returns whether a call may run in only one round: it depends on a flag, a counter or the case of a switch.</summary>
+    /// <summary>
+    /// Returns whether a call may run in only one round: it depends on a flag, a counter or the case of a switch.
+    /// </summary>
     private bool IsGuarded(IOperation call, IOperation scope) =>
-        call.Ancestors().TakeWhile(one => one != scope).Any(one => one switch
-        {
-            IConditionalOperation choice => !choice.Condition.Contains(call) && choice.Condition.DescendantsAndSelf().Any(MayPickOneRound),
-            ICatchClauseOperation => CleanUps.LeadsToThrow(call, one),
-            _ => one is ISwitchCaseOperation or ISwitchExpressionArmOperation,
-        });
+        call.Ancestors()
+            .TakeWhile(one => one != scope)
+            .Any(one =>
+                one switch
+                {
+                    IConditionalOperation choice => !choice.Condition.Contains(call)
+                        && choice.Condition.DescendantsAndSelf().Any(MayPickOneRound),
+                    ICatchClauseOperation => CleanUps.LeadsToThrow(call, one),
+                    _ => one is ISwitchCaseOperation or ISwitchExpressionArmOperation,
+                }
+            );
 
     private bool MayPickOneRound(IOperation part) =>
         part is IBinaryOperation { OperatorKind: BinaryOperatorKind.Equals }

@@ -6,8 +6,8 @@ using Microsoft.CodeAnalysis.Operations;
 namespace Loom.Jobs.Analyzers.Checks;
 
 /// <summary>
-/// The errors and warnings that the analyzer reports. docs/reference/analyzers.md explains each one. Users suppress them by id, so
-/// never change an id.
+/// The errors and warnings that the analyzer reports. docs/reference/analyzers.md explains each one. Users suppress
+/// them by id, so never change an id.
 /// </summary>
 internal static class Rules
 {
@@ -77,36 +77,117 @@ internal static class Rules
         "'{0}' may have another order in a replay, and a number then stands for another item. Name each step after its item, or return the list from a step."
     );
 
-    public static readonly DiagnosticDescriptor Race = Error(12, "A workflow races tasks itself", "{0} does not stop the losers, and hides failures. Use job.RaceAsync, and start each call inside its branch. To handle every result as it comes, use job.FanOutAsync.");
+    public static readonly DiagnosticDescriptor Race = Error(
+        12,
+        "A workflow races tasks itself",
+        "{0} does not stop the losers, and hides failures. Use job.RaceAsync, and start each call inside its branch. To handle every result as it comes, use job.FanOutAsync."
+    );
 
-    public static readonly DiagnosticDescriptor Discarded = Error(13, "A workflow discards a task", "Nothing awaits {0}, so the job would go on after its failure. Await it, or make it a branch of job.FanOutAsync. Replace a listener with job.OnSignal, and make any other endless loop a branch of job.RaceAsync.");
+    public static readonly DiagnosticDescriptor Discarded = Error(
+        13,
+        "A workflow discards a task",
+        "Nothing awaits {0}, so the job would go on after its failure. Await it, or make it a branch of job.FanOutAsync. Replace a listener with job.OnSignal, and make any other endless loop a branch of job.RaceAsync."
+    );
 
-    public static readonly DiagnosticDescriptor CleanUp = Error(14, "A cancel would drop a clean-up", "A cancel or the deadline would refuse or interrupt {0} here. Put the clean-up inside job.CleanUpAsync, which runs to its end.{1}");
+    public static readonly DiagnosticDescriptor CleanUp = Error(
+        14,
+        "A cancel would drop a clean-up",
+        "A cancel or the deadline would refuse or interrupt {0} here. Put the clean-up inside job.CleanUpAsync, which runs to its end.{1}"
+    );
 
-    public static readonly DiagnosticDescriptor Captured = Error(15, "A step captures a variable that changes later", "'{0}' may have changed by the time this function runs. {1}.");
+    public static readonly DiagnosticDescriptor Captured = Error(
+        15,
+        "A step captures a variable that changes later",
+        "'{0}' may have changed by the time this function runs. {1}."
+    );
 
-    public static readonly DiagnosticDescriptor Polling = Error(16, "A workflow polls a task", "{0} does not tell what has happened in time, and hides a failure. To see whether a signal has come, set a variable in job.OnSignal. To see which call ends first, use job.RaceAsync.");
+    public static readonly DiagnosticDescriptor Polling = Error(
+        16,
+        "A workflow polls a task",
+        "{0} does not tell what has happened in time, and hides a failure. To see whether a signal has come, set a variable in job.OnSignal. To see which call ends first, use job.RaceAsync."
+    );
 
-    public static readonly DiagnosticDescriptor HiddenFailure = Error(17, "A workflow hides the failure of a task", "{0} goes on after a failure, a bug and a cancel alike. Await the task itself, and catch StepFailedException if the job may go on without it.");
+    public static readonly DiagnosticDescriptor HiddenFailure = Error(
+        17,
+        "A workflow hides the failure of a task",
+        "{0} goes on after a failure, a bug and a cancel alike. Await the task itself, and catch StepFailedException if the job may go on without it."
+    );
 
-    public static readonly DiagnosticDescriptor OwnWait = Warning(18, "A workflow waits in a way that Loom cannot see", "Loom cannot see a wait for {0}, so a cancel does not end it. Keep the state in a variable or a queue, set it in job.OnSignal or in a branch, and await job.WaitUntilAsync.");
+    public static readonly DiagnosticDescriptor OwnWait = Warning(
+        18,
+        "A workflow waits in a way that Loom cannot see",
+        "Loom cannot see a wait for {0}, so a cancel does not end it. Keep the state in a variable or a queue, set it in job.OnSignal or in a branch, and await job.WaitUntilAsync."
+    );
 
-    public static readonly DiagnosticDescriptor ServiceValue = Warning(19, "A compensation depends on a value that is not recorded", "'{0}' may give the undo or clean-up another value than the step had. Read it once in an earlier step of its own, and use that step's result.");
+    public static readonly DiagnosticDescriptor ServiceValue = Warning(
+        19,
+        "A compensation depends on a value that is not recorded",
+        "'{0}' may give the undo or clean-up another value than the step had. Read it once in an earlier step of its own, and use that step's result."
+    );
 
-    public static readonly DiagnosticDescriptor OutsideTask = Warning(20, "A race cannot stop a task that was started outside", "'{0}' was started outside of this branch, so it runs on if the branch loses. Start it inside the branch, or await it after the race whichever branch wins.");
+    public static readonly DiagnosticDescriptor OutsideTask = Warning(
+        20,
+        "A race cannot stop a task that was started outside",
+        "'{0}' was started outside of this branch, so it runs on if the branch loses. Start it inside the branch, or await it after the race whichever branch wins."
+    );
 
-    public static readonly DiagnosticDescriptor OwnFanOut = Warning(21, "A workflow schedules its branches itself", "Loom cannot see or stop the branches that {0} starts or holds back. Use job.FanOutAsync, whose maxConcurrency limits them.");
+    public static readonly DiagnosticDescriptor OwnFanOut = Warning(
+        21,
+        "A workflow schedules its branches itself",
+        "Loom cannot see or stop the branches that {0} starts or holds back. Use job.FanOutAsync, whose maxConcurrency limits them."
+    );
 
-    public static readonly DiagnosticDescriptor RepeatedName = Warning(22, "A workflow repeats the name of a call", "The name {0} is the same for each round or item, but it identifies one call of the job. Put the item's id or the number of the round into it.");
+    public static readonly DiagnosticDescriptor RepeatedName = Warning(
+        22,
+        "A workflow repeats the name of a call",
+        "This name is the same for each round or item, but it identifies one call of the job. Put the item's id or the number of the round into it."
+    );
 
-    public static readonly DiagnosticDescriptor Misplaced = Error(23, "A function makes a call that it must not make", "{0} cannot be called in {1}. {2}.");
+    public static readonly DiagnosticDescriptor Misplaced = Error(
+        23,
+        "A function makes a call that it must not make",
+        "{0} cannot be called in {1}. {2}."
+    );
 
-    public static ImmutableArray<DiagnosticDescriptor> All => [Time, Random, Delay, Blocking, Effect, Logging, StepSetsVariable, Leak, SwallowedCancel, WrongCatch, NumberedSteps, Race, Discarded, CleanUp, Captured, Polling, HiddenFailure, OwnWait, ServiceValue, OutsideTask, OwnFanOut, RepeatedName, Misplaced];
+    public static ImmutableArray<DiagnosticDescriptor> All =>
+        [
+            Time,
+            Random,
+            Delay,
+            Blocking,
+            Effect,
+            Logging,
+            StepSetsVariable,
+            Leak,
+            SwallowedCancel,
+            WrongCatch,
+            NumberedSteps,
+            Race,
+            Discarded,
+            CleanUp,
+            Captured,
+            Polling,
+            HiddenFailure,
+            OwnWait,
+            ServiceValue,
+            OutsideTask,
+            OwnFanOut,
+            RepeatedName,
+            Misplaced,
+        ];
 
-    public static Diagnostic At(this DiagnosticDescriptor rule, IOperation place, params string[] arguments) => rule.At(place, isCertain: true, arguments);
+    public static Diagnostic At(this DiagnosticDescriptor rule, IOperation place, params string[] arguments) =>
+        rule.At(place, isCertain: true, arguments);
 
-    /// <summary>Creates a finding. One that rests on a guess is only a warning, because a wrong guess must not stop a build.</summary>
-    public static Diagnostic At(this DiagnosticDescriptor rule, IOperation place, bool isCertain, params string[] arguments)
+    /// <summary>
+    /// Creates a finding. One that rests on a guess is only a warning, because a wrong guess must not stop a build.
+    /// </summary>
+    public static Diagnostic At(
+        this DiagnosticDescriptor rule,
+        IOperation place,
+        bool isCertain,
+        params string[] arguments
+    )
     {
         Location location = place.Syntax switch
         {
@@ -121,13 +202,16 @@ internal static class Rules
 
     /// <summary>Returns how a message names a call or a property, such as <c>Task.WhenAny</c>.</summary>
     public static string Describe(IOperation operation) =>
-        ((operation as IInvocationOperation)?.TargetMethod ?? (operation as IMemberReferenceOperation)?.Member) is { } member
+        ((operation as IInvocationOperation)?.TargetMethod ?? (operation as IMemberReferenceOperation)?.Member)
+            is { } member
             ? $"{member.ContainingType?.Name}.{member.Name}"
             : operation.Syntax.ToString();
 
-    private static DiagnosticDescriptor Warning(int number, string title, string message) => Rule(number, title, message, DiagnosticSeverity.Warning);
+    private static DiagnosticDescriptor Warning(int number, string title, string message) =>
+        Rule(number, title, message, DiagnosticSeverity.Warning);
 
-    private static DiagnosticDescriptor Error(int number, string title, string message) => Rule(number, title, message, DiagnosticSeverity.Error);
+    private static DiagnosticDescriptor Error(int number, string title, string message) =>
+        Rule(number, title, message, DiagnosticSeverity.Error);
 
     private static DiagnosticDescriptor Rule(int number, string title, string message, DiagnosticSeverity severity) =>
         new($"LOOMJOB{number:D3}", title, message, "Reliability", severity, isEnabledByDefault: true);

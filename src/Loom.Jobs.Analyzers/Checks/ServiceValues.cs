@@ -1,8 +1,8 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
@@ -15,27 +15,43 @@ internal sealed class ServiceValues(WorkflowCode code)
     public IEnumerable<Diagnostic> Check(IOperation step)
     {
         List<StepFunction> functions = [.. StepFunction.Of(step, code)];
-        IEnumerable<IOperation> captured = functions.Where(one => one.IsUndo || IsInCleanUp(step))
+        IEnumerable<IOperation> captured = functions
+            .Where(one => one.IsUndo || IsInCleanUp(step))
             .SelectMany(function => function.Parts.Where(part => function.WorkflowVariableOf(part) is not null))
             .SelectMany(use => SourcesOf(use, []));
 
         // The input of a clean-up is recorded only when the clean-up runs, which is too late.
-        IOperation? input = IsInCleanUp(step) && IsJobCall(step, "StepAsync") ? ((IInvocationOperation)step).Argument("input") : null;
+        IOperation? input =
+            IsInCleanUp(step) && IsJobCall(step, "StepAsync") ? ((IInvocationOperation)step).Argument("input") : null;
         IEnumerable<IOperation> passed = input?.PartsInFunction().SelectMany(use => SourcesOf(use, [])) ?? [];
-        return captured.Concat(passed).Concat(ReadByBoth(functions)).Select(read => Rules.ServiceValue.At(read, read.Syntax.ToString()));
+        return captured
+            .Concat(passed)
+            .Concat(ReadByBoth(functions))
+            .Select(read => Rules.ServiceValue.At(read, read.Syntax.ToString()));
     }
 
-    private bool IsInCleanUp(IOperation step) => step is IInvocationOperation && step.Ancestors().Any(one => one.IsFunction() && code.RoleOf(one) == FunctionRole.CleanUp);
+    private bool IsInCleanUp(IOperation step) =>
+        step is IInvocationOperation
+        && step.Ancestors().Any(one => one.IsFunction() && code.RoleOf(one) == FunctionRole.CleanUp);
 
-    /// <summary>Returns the numbers that both functions read. A text is rather an address or a password, which should be fresh.</summary>
+    /// <summary>
+    /// Returns the numbers that both functions read. A text is rather an address or a password, which should be fresh.
+    /// </summary>
     private IEnumerable<IOperation> ReadByBoth(List<StepFunction> functions) =>
         from undo in functions.Where(one => one.IsUndo)
         from read in undo.Argument.Descendants()
-        where read.Type?.SpecialType is >= SpecialType.System_Int16 and <= SpecialType.System_Double && IsRead(read is IAwaitOperation wait ? wait.Operation : read)
-        where functions.Exists(run => !run.IsUndo && run.Parts.Any(one => one.Syntax.IsEquivalentTo(read.Syntax, topLevel: false)))
+        where
+            read.Type?.SpecialType is >= SpecialType.System_Int16 and <= SpecialType.System_Double
+            && IsRead(read is IAwaitOperation wait ? wait.Operation : read)
+        where
+            functions.Exists(run =>
+                !run.IsUndo && run.Parts.Any(one => one.Syntax.IsEquivalentTo(read.Syntax, topLevel: false))
+            )
         select read;
 
-    /// <summary>Returns the reads of a service from which the workflow has computed a variable, outside of any step.</summary>
+    /// <summary>
+    /// Returns the reads of a service from which the workflow has computed a variable, outside of any step.
+    /// </summary>
     private IEnumerable<IOperation> SourcesOf(IOperation use, HashSet<IOperation> seen) =>
         SymbolOf(use) is (ILocalSymbol or IFieldSymbol) and { IsStatic: false } variable && IsData(use.Type)
             ? code.Source.ValuesOf(variable).Where(seen.Add).SelectMany(value => ReadsIn(value, seen))
@@ -52,16 +68,27 @@ internal sealed class ServiceValues(WorkflowCode code)
     private bool IsRead(IOperation? value) =>
         value switch
         {
-            IInvocationOperation call => (code.IsService(call.Receiver()) && !UsesOnlyArguments(call)) || IsRead(call.Instance),
+            IInvocationOperation call => (code.IsService(call.Receiver()) && !UsesOnlyArguments(call))
+                || IsRead(call.Instance),
             IMemberReferenceOperation member => code.IsService(member.Instance) || IsRead(member.Instance),
             _ => false,
         };
 
     private bool UsesOnlyArguments(IInvocationOperation call) =>
-        call.Instance is not null && code.Source.CalleeOf(call) is { } body
-        && body.Descendants().All(one => !IsThis(one) && (one.ConstantValue.HasValue || SymbolOf(one) is not { } variable || IsDeclaredIn(variable, body)));
+        call.Instance is not null
+        && code.Source.CalleeOf(call) is { } body
+        && body.Descendants()
+            .All(one =>
+                !IsThis(one)
+                && (one.ConstantValue.HasValue || SymbolOf(one) is not { } variable || IsDeclaredIn(variable, body))
+            );
 
     /// <summary>Returns whether a type is a value that a step could return, and not a client of a service.</summary>
     private static bool IsData(ITypeSymbol? type) =>
-        type is { IsValueType: true } or { IsRecord: true } or { SpecialType: SpecialType.System_String } or IArrayTypeSymbol or { Name: "List" };
+        type
+            is { IsValueType: true }
+                or { IsRecord: true }
+                or { SpecialType: SpecialType.System_String }
+                or IArrayTypeSymbol
+                or { Name: "List" };
 }

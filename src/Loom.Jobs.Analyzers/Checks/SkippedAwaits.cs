@@ -1,8 +1,8 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
@@ -21,34 +21,75 @@ internal sealed class SkippedAwaits(WorkflowCode code)
 
     public IEnumerable<Diagnostic> Check(IOperation operation)
     {
-        if (IsTask(operation.Type) && SymbolOf(operation) is { IsStatic: false } task && RaceAround(operation, task) is { } race)
+        if (
+            SymbolOf(operation) is { IsStatic: false } task
+            && DiscardedTasks.HasTasks(operation.Type)
+            && !IsLazy(operation)
+            && RaceAround(operation, task) is { } race
+        )
         {
             if (!IsAwaitedAfter(race, task, OriginOf(operation)))
             {
                 yield return Rules.OutsideTask.At(operation, task.Name);
             }
         }
-        else if (operation is IVariableDeclaratorOperation { Initializer.Value: var value } declared && IsSkipped(declared.Symbol, value))
+        else if (
+            operation is IVariableDeclaratorOperation { Initializer.Value: var value } declared
+            && IsSkipped(declared.Symbol, value)
+        )
         {
             yield return Rules.Discarded.At(operation, isCertain: false, $"'{declared.Symbol.Name}' on some paths");
         }
-        else if (operation is ISimpleAssignmentOperation { Target: ILocalReferenceOperation last } write && IsOverwritten(last.Local, write))
+        else if (
+            operation is IInvocationOperation call
+            && IsTask(call.Type)
+            && DiscardedTasks.VariableOf(call) is ILocalSymbol list
+            && IsLeftInList(call, list)
+        )
         {
-            yield return Rules.Discarded.At(operation, isCertain: false, $"'{last.Local.Name}' before the next round replaces it");
+            yield return Rules.Discarded.At(operation, isCertain: false, $"'{list.Name}' on some paths");
         }
+        else if (
+            operation is ISimpleAssignmentOperation { Target: ILocalReferenceOperation last } write
+            && IsOverwritten(last.Local, write)
+        )
+        {
+            yield return Rules.Discarded.At(
+                operation,
+                isCertain: false,
+                $"'{last.Local.Name}' before the next round replaces it"
+            );
+        }
+    }
+
+    private bool IsLeftInList(IInvocationOperation call, ILocalSymbol list)
+    {
+        IOperation? start = call.Ancestors().FirstOrDefault(one => IsDeclaredIn(list, one.Function()));
+        return !IsTask(list.Type)
+            && start is not null
+            && OutcomeOf(start.StatementsAfter(), list) == Outcome.Leaves
+            && code.Source.UsesOf(list).TrueForAll(use => use.Function() == start.Function())
+            && HasEffect(call)
+            && new DiscardedTasks(code).IsAwaited(call);
     }
 
     private bool IsOverwritten(ILocalSymbol task, ISimpleAssignmentOperation write) =>
         IsTask(task.Type)
         && write.Parent is IExpressionStatementOperation
-        && write.Loops().Any(loop => !RepeatedNames.EndsLoop(write, loop) && code.Source.UsesOf(task).Count(loop.Contains) == 1)
+        && write
+            .Loops()
+            .Any(loop => !RepeatedNames.EndsLoop(write, loop) && code.Source.UsesOf(task).Count(loop.Contains) == 1)
         && HasEffect(write.Value);
 
     /// <summary>Returns the race with a branch that uses a task which that branch has not started, or null.</summary>
     private IOperation? RaceAround(IOperation use, ISymbol task)
     {
-        IOperation? branch = use.Ancestors().FirstOrDefault(one => one is IAnonymousFunctionOperation && code.RoleOf(one) == FunctionRole.RaceBranch);
-        if (branch is null || IsDeclaredIn(task, branch) || code.Source.ValuesOf(task).Any(branch.Contains))
+        IOperation? branch = use.Ancestors().FirstOrDefault(IsRaceBranch);
+        if (
+            branch is null
+            || IsDeclaredIn(task, branch)
+            || code.Source.UsesOf(task).Exists(one => branch.Contains(one) && TargetOf(one.Parent!) == one)
+        )
         {
             return null;
         }
@@ -56,11 +97,43 @@ internal sealed class SkippedAwaits(WorkflowCode code)
         return branch.PassedTo() ?? branch;
     }
 
-    // A workflow may well give up on a wait, as after its last reminder. A step would go on to have its effect.
-    private bool IsAwaitedAfter(IOperation race, ISymbol task, IOperation? origin) =>
-        origin is not null && HasEffect(origin)
-            ? OutcomeOf(race.StatementsAfter(), task) == Outcome.Awaits
-            : IsJobCall(origin, "DelayAsync") || code.Source.UsesOf(task).Exists(use => use.EndsAfter(race) && RaceAround(use, task) is null);
+    private bool IsRaceBranch(IOperation function) =>
+        function is IAnonymousFunctionOperation && code.RoleOf(function) == FunctionRole.RaceBranch;
+
+    /// <summary>Returns whether tasks come from a query, which starts them only where it is enumerated.</summary>
+    private static bool IsLazy(IOperation tasks) => tasks.Type?.Name == "IEnumerable";
+
+    private bool IsAwaitedAfter(IOperation race, ISymbol task, IOperation? origin)
+    {
+        if (IsJobCall(origin, "DelayAsync") || OutcomeOf(race.StatementsAfter(), task) == Outcome.Awaits)
+        {
+            return true;
+        }
+
+        // A workflow may give up on a wait, as after its last reminder. But a step would go on to have its effect.
+        return origin is not null
+            && !HasEffect(origin)
+            && !MayTakeLaterSignal(origin)
+            && code.Source.UsesOf(task).Exists(use => use.EndsAfter(race) && RaceAround(use, task) is null);
+    }
+
+    /// <summary>
+    /// Returns whether the workflow waits for the same type of signal again, which an open wait would swallow.
+    /// </summary>
+    private bool MayTakeLaterSignal(IOperation wait) =>
+        wait.Loops().Any()
+        || code.CallersOf(wait.Function()).Count > 0
+        || wait.StatementsAfter()
+            .Where(one => !one.IsFunction())
+            .SelectMany(SignalsOf)
+            .Intersect(SignalsOf(wait), SymbolEqualityComparer.Default)
+            .Any();
+
+    private IEnumerable<ISymbol> SignalsOf(IOperation part) =>
+        code.Reach(part)
+            .OfType<IInvocationOperation>()
+            .Where(one => IsJobCall(one, "WaitForSignalAsync", "OnSignal"))
+            .SelectMany(one => one.TargetMethod.TypeArguments);
 
     private bool IsSkipped(ILocalSymbol task, IOperation value)
     {
@@ -74,7 +147,8 @@ internal sealed class SkippedAwaits(WorkflowCode code)
             && OutcomeOf(value.StatementsAfter(), task) != Outcome.Awaits;
     }
 
-    private bool HasEffect(IOperation call) => code.Reach(call).Any(one => IsJobCall(one, "StepAsync", "CallChildAsync"));
+    private bool HasEffect(IOperation call) =>
+        code.Reach(call).Any(one => IsJobCall(one, "StepAsync", "CallChildAsync"));
 
     private static Outcome OutcomeOf(IEnumerable<IOperation> statements, ISymbol task) =>
         statements.Select(one => OutcomeOf(one, task)).FirstOrDefault(one => one != Outcome.GoesOn);
@@ -87,14 +161,21 @@ internal sealed class SkippedAwaits(WorkflowCode code)
             // The job fails or is cancelled, which stops and undoes the task.
             IThrowOperation => Outcome.Awaits,
             IBlockOperation block => OutcomeOf(block.Operations, task),
-            IConditionalOperation choice when !Uses(choice.Condition, task) => (OutcomeOf(choice.WhenTrue, task), OutcomeOf(choice.WhenFalse, task)) switch
+            IConditionalOperation choice when !Uses(choice.Condition, task) => (
+                OutcomeOf(choice.WhenTrue, task),
+                OutcomeOf(choice.WhenFalse, task)
+            ) switch
             {
                 (Outcome.Leaves, _) or (_, Outcome.Leaves) => Outcome.Leaves,
                 (Outcome.Awaits, Outcome.Awaits) => Outcome.Awaits,
                 _ => Outcome.GoesOn,
             },
             _ when Uses(statement, task) => Outcome.Awaits,
-            _ => statement.PartsInFunction().Any(one => one.Kind == OperationKind.Return) ? Outcome.Leaves : Outcome.GoesOn,
+            _ => statement
+                .PartsInFunction()
+                .Any(one => one.Kind == OperationKind.Return || IsJobCall(one, "ContinueAsNewAsync"))
+                ? Outcome.Leaves
+                : Outcome.GoesOn,
         };
 
     /// <summary>Returns whether code uses a task whichever way its conditional expressions go.</summary>
@@ -102,7 +183,8 @@ internal sealed class SkippedAwaits(WorkflowCode code)
         part switch
         {
             null or IAnonymousFunctionOperation or ILocalFunctionOperation => false,
-            IConditionalOperation { Type: not null } choice => Uses(choice.Condition, task) || (Uses(choice.WhenTrue, task) && Uses(choice.WhenFalse, task)),
+            IConditionalOperation { Type: not null } choice => Uses(choice.Condition, task)
+                || (Uses(choice.WhenTrue, task) && Uses(choice.WhenFalse, task)),
             _ => AreSame(SymbolOf(part), task) || part.ChildOperations.Any(one => Uses(one, task)),
         };
 }

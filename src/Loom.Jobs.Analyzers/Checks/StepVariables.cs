@@ -18,7 +18,10 @@ internal sealed class StepVariables(WorkflowCode code)
             foreach (IOperation write in step.Parts)
             {
                 IOperation? target = TargetOf(write);
-                if (step.WorkflowVariableOf(target) is { } variable && code.Source.UsesOf(variable).Exists(use => IsOtherCode(use, step)))
+                if (
+                    step.WorkflowVariableOf(target) is { } variable
+                    && code.Source.UsesOf(variable).Exists(use => IsOtherCode(use, step))
+                )
                 {
                     yield return Rules.StepSetsVariable.At(write, variable.Name);
                 }
@@ -26,5 +29,6 @@ internal sealed class StepVariables(WorkflowCode code)
         }
     }
 
-    private static bool IsOtherCode(IOperation use, StepFunction step) => !step.Parts.Contains(use) && use.Root() is not IConstructorBodyOperation;
+    private static bool IsOtherCode(IOperation use, StepFunction step) =>
+        !step.Parts.Contains(use) && use.Root() is not IConstructorBodyOperation;
 }

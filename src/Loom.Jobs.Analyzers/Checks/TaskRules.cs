@@ -1,12 +1,14 @@
 using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Checks;
 
-/// <summary>Finds the tools of .NET for concurrency that hide from Loom what a workflow waits for, such as <c>Task.WhenAny</c>.</summary>
+/// <summary>
+/// Finds the tools of .NET for concurrency that hide from Loom what a workflow waits for, such as <c>Task.WhenAny</c>.
+/// </summary>
 internal sealed class TaskRules(WorkflowCode code)
 {
     public IEnumerable<Diagnostic> Check(IOperation operation)
@@ -14,7 +16,8 @@ internal sealed class TaskRules(WorkflowCode code)
         if (RuleOf(operation) is { } rule)
         {
             // A task that comes from elsewhere may have been awaited there.
-            bool isCertain = operation is not IPropertyReferenceOperation read || OriginOf(read.Instance) is IInvocationOperation;
+            bool isCertain =
+                operation is not IPropertyReferenceOperation read || OriginOf(read.Instance) is IInvocationOperation;
             yield return rule.At(operation, isCertain, Rules.Describe(operation));
         }
     }
@@ -26,7 +29,9 @@ internal sealed class TaskRules(WorkflowCode code)
             IInvocationOperation call when IsTask(call.TargetMethod.ContainingType) => OfTaskMethod(call),
             IInvocationOperation call => OfOtherMethod(call),
             IPropertyReferenceOperation read when IsTask(read.Property.ContainingType) => OfTaskProperty(read),
-            IPropertyReferenceOperation read when NameOf(read.Property.ContainingType) == "System.Threading.Tasks.TaskCompletionSource" => Rules.OwnWait,
+            IPropertyReferenceOperation read
+                when NameOf(read.Property.ContainingType) == "System.Threading.Tasks.TaskCompletionSource" =>
+                Rules.OwnWait,
             _ => null,
         };
 
@@ -47,9 +52,11 @@ internal sealed class TaskRules(WorkflowCode code)
             (var type, "GetResult") when type.EndsWith("Awaiter", StringComparison.Ordinal) => Rules.Blocking,
             ("System.Threading.Tasks.TaskFactory", "ContinueWhenAny") => Rules.Race,
             ("System.Threading.Tasks.TaskFactory", "ContinueWhenAll") => Rules.HiddenFailure,
-            ("System.Threading.Tasks.Parallel" or "System.Threading.Tasks.TaskFactory", _) when code.MayCallJob(call) => Rules.OwnFanOut,
+            ("System.Threading.Tasks.Parallel" or "System.Threading.Tasks.TaskFactory", _) when code.MayCallJob(call) =>
+                Rules.OwnFanOut,
             ("System.Threading.SemaphoreSlim", "Wait" or "WaitAsync") when IsOwn(call.Instance) => Rules.OwnFanOut,
-            ("System.Threading.Channels.ChannelReader" or "System.Threading.Channels.ChannelWriter", _) when IsAwaitable(call.Type) && IsOwn(call.Instance) => Rules.OwnWait,
+            ("System.Threading.Channels.ChannelReader" or "System.Threading.Channels.ChannelWriter", _)
+                when IsAwaitable(call.Type) && IsOwn(call.Instance) => Rules.OwnWait,
             _ => null,
         };
 
@@ -57,7 +64,12 @@ internal sealed class TaskRules(WorkflowCode code)
         read.Property.Name switch
         {
             "Result" when !WasAwaited(read.Instance) => Rules.Blocking,
-            "IsCompleted" or "IsCompletedSuccessfully" or "IsFaulted" or "IsCanceled" or "Status" or "Exception" when !WasAwaited(read.Instance) => Rules.Polling,
+            "IsCompleted"
+            or "IsCompletedSuccessfully"
+            or "IsFaulted"
+            or "IsCanceled"
+            or "Status"
+            or "Exception" when !WasAwaited(read.Instance) => Rules.Polling,
             _ => null,
         };
 
@@ -67,8 +79,11 @@ internal sealed class TaskRules(WorkflowCode code)
         return call.Argument("options")?.ConstantValue.Value is int options && (options & SuppressThrowing) != 0;
     }
 
-    /// <summary>Returns whether an object belongs to this run of the workflow, and is not shared with other jobs.</summary>
-    private bool IsOwn(IOperation? value) => PathOf(value).FirstOrDefault() is { IsStatic: false } && !code.IsService(value);
+    /// <summary>
+    /// Returns whether an object belongs to this run of the workflow, and is not shared with other jobs.
+    /// </summary>
+    private bool IsOwn(IOperation? value) =>
+        PathOf(value).FirstOrDefault() is { IsStatic: false } && !code.IsService(value);
 
     /// <summary>
     /// Returns whether the workflow has awaited a task further up, so that it may look at its outcome. Where that was a
@@ -83,12 +98,19 @@ internal sealed class TaskRules(WorkflowCode code)
 
         List<IOperation> earlier = [.. task.Root().Descendants().Where(task.EndsAfter)];
         List<IOperation> uses = earlier.FindAll(one => AreSame(SymbolOf(one), SymbolOf(task)));
-        if (uses.Exists(use => use.Function().Contains(task) && use.AncestorsInFunction().Any(one => one is IAwaitOperation)))
+        if (
+            uses.Exists(use =>
+                use.Function().Contains(task) && use.AncestorsInFunction().Any(one => one is IAwaitOperation)
+            )
+        )
         {
             return true;
         }
 
-        bool mayBeInList = OriginOf(task) is not IInvocationOperation origin || IsOfDotNet(origin.TargetMethod.ContainingType) || uses.Exists(use => use.Parent is not IPropertyReferenceOperation);
+        bool mayBeInList =
+            OriginOf(task) is not IInvocationOperation origin
+            || IsOfDotNet(origin.TargetMethod.ContainingType)
+            || uses.Exists(use => use.Parent is not IPropertyReferenceOperation);
         return mayBeInList && earlier.Exists(one => IsTaskCall(one, "WhenAll", "WhenAny", "WhenEach"));
     }
 }

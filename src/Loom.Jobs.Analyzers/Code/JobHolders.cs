@@ -1,44 +1,65 @@
 using Microsoft.CodeAnalysis;
 using static Loom.Jobs.Analyzers.Code.WorkflowApi;
-using static Loom.Jobs.Analyzers.Code.Variables;
 
 namespace Loom.Jobs.Analyzers.Code;
 
-/// <summary>Knows the types through which code can reach its job: the context, and helper classes that keep it.</summary>
+/// <summary>
+/// Knows the types through which code can reach its job: the context, and helper classes that keep it.
+/// </summary>
 internal sealed class JobHolders(Compilation compilation)
 {
-    /// <summary>How many helpers may lie between a type and the job. The limit also ends cycles.</summary>
-    private const int MaxDepth = 3;
-
-    private readonly Lazy<List<INamedTypeSymbol>> declared = new(() => FindIn(compilation));
+    private readonly Lazy<HashSet<ISymbol>> declared = new(() => FindIn(compilation));
 
     /// <summary>The names of the project's own helper classes, and of their interfaces.</summary>
     public IEnumerable<string> Names => declared.Value.Select(type => type.Name);
 
     public bool Contains(ITypeSymbol? type) =>
-        declared.Value.Exists(one => AreSame(one, type)) || Holds(type, depth: 1);
+        type is INamedTypeSymbol named
+        && (
+            IsContext(named)
+            || declared.Value.Contains(named.OriginalDefinition)
+            || (!IsOfDotNet(named) && PartsOf(named).Any(IsContext))
+        );
 
-    private static List<INamedTypeSymbol> FindIn(Compilation compilation) =>
-        [
-            .. compilation.GetSymbolsWithName(_ => true, SymbolFilter.Type).OfType<INamedTypeSymbol>()
-                .Where(type => Holds(type, MaxDepth))
-                .SelectMany(type => type.AllInterfaces.Where(one => !one.DeclaringSyntaxReferences.IsEmpty).Prepend(type)),
-        ];
-
-    private static bool Holds(ITypeSymbol? type, int depth)
+    private static HashSet<ISymbol> FindIn(Compilation compilation)
     {
-        if (IsContext(type))
-        {
-            return true;
-        }
+        List<INamedTypeSymbol> types =
+        [
+            .. compilation.GetSymbolsWithName(_ => true, SymbolFilter.Type).OfType<INamedTypeSymbol>(),
+        ];
+        HashSet<ISymbol> found = new(SymbolEqualityComparer.Default);
 
-        if (depth == 0 || type is not INamedTypeSymbol { SpecialType: SpecialType.None } named || IsOfDotNet(named))
+        // A helper may hold the job through another helper, so we search until we find no more.
+        int before;
+        do
         {
-            return false;
-        }
+            before = found.Count;
+            foreach (
+                INamedTypeSymbol type in types.Where(one =>
+                    PartsOf(one).Any(part => IsContext(part) || found.Contains(part.OriginalDefinition))
+                )
+            )
+            {
+                found.Add(type);
+                found.UnionWith(
+                    type.AllInterfaces.Where(one => !one.DeclaringSyntaxReferences.IsEmpty)
+                        .Select(one => one.OriginalDefinition)
+                );
+            }
+        } while (found.Count > before);
 
-        IEnumerable<ITypeSymbol> fields = named.GetMembers().OfType<IFieldSymbol>().Select(one => one.Type);
-        IEnumerable<ITypeSymbol> parameters = named.InstanceConstructors.SelectMany(one => one.Parameters).Select(one => one.Type);
-        return fields.Concat(parameters).Any(one => Holds(one, depth - 1)) || Holds(named.BaseType, depth);
+        return found;
+    }
+
+    /// <summary>
+    /// Returns the types that an object may keep. Of a class in another assembly, only the constructors show that.
+    /// </summary>
+    private static IEnumerable<ITypeSymbol> PartsOf(INamedTypeSymbol type)
+    {
+        IEnumerable<ITypeSymbol?> fields = type.GetMembers().OfType<IFieldSymbol>().Select(one => one.Type);
+        IEnumerable<ITypeSymbol?> parameters = type
+            .InstanceConstructors.SelectMany(one => one.Parameters)
+            .Select(one => one.Type);
+        return fields.Concat(parameters).Append(type.BaseType).OfType<ITypeSymbol>();
     }
 }

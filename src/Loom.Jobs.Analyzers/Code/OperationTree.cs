@@ -15,7 +15,8 @@ internal static class OperationTree
     }
 
     /// <summary>Returns the operations around this one, from the inside out, as far as its function reaches.</summary>
-    public static IEnumerable<IOperation> AncestorsInFunction(this IOperation operation) => operation.Ancestors().TakeWhile(one => !one.IsFunction());
+    public static IEnumerable<IOperation> AncestorsInFunction(this IOperation operation) =>
+        operation.Ancestors().TakeWhile(one => !one.IsFunction());
 
     /// <summary>Returns an operation and its parts, without the code of the functions that it declares.</summary>
     public static IEnumerable<IOperation> PartsInFunction(this IOperation operation) =>
@@ -24,37 +25,51 @@ internal static class OperationTree
     public static IOperation Root(this IOperation operation) => operation.Ancestors().LastOrDefault() ?? operation;
 
     /// <summary>Returns the innermost lambda, local function or member that contains an operation.</summary>
-    public static IOperation Function(this IOperation operation) => operation.Ancestors().FirstOrDefault(IsFunction) ?? operation.Root();
+    public static IOperation Function(this IOperation operation) =>
+        operation.Ancestors().FirstOrDefault(IsFunction) ?? operation.Root();
 
-    public static bool IsFunction(this IOperation operation) => operation is IAnonymousFunctionOperation or ILocalFunctionOperation;
+    public static bool IsFunction(this IOperation operation) =>
+        operation is IAnonymousFunctionOperation or ILocalFunctionOperation;
 
     /// <summary>Returns the method whose code this is, or null for other code, such as an initializer.</summary>
     public static IMethodSymbol? Method(this IOperation function) =>
-        (function as IAnonymousFunctionOperation)?.Symbol ?? function.SemanticModel?.GetDeclaredSymbol(function.Syntax) as IMethodSymbol;
+        (function as IAnonymousFunctionOperation)?.Symbol
+        ?? function.SemanticModel?.GetDeclaredSymbol(function.Syntax) as IMethodSymbol;
 
-    public static bool Contains(this IOperation outer, IOperation inner) => outer == inner || inner.Ancestors().Contains(outer);
+    public static bool Contains(this IOperation outer, IOperation inner) =>
+        outer == inner || inner.Ancestors().Contains(outer);
 
     /// <summary>Returns whether an operation ends further down in the text than another one.</summary>
-    public static bool EndsAfter(this IOperation operation, IOperation other) => operation.Syntax.Span.End > other.Syntax.Span.End;
+    public static bool EndsAfter(this IOperation operation, IOperation other) =>
+        operation.Syntax.Span.End > other.Syntax.Span.End;
 
     /// <summary>Returns the statement of a block that contains an operation.</summary>
-    public static IOperation Statement(this IOperation operation) => operation.Parent is null or IBlockOperation ? operation : operation.Parent.Statement();
+    public static IOperation Statement(this IOperation operation) =>
+        operation.Parent is null or IBlockOperation ? operation : operation.Parent.Statement();
 
-    /// <summary>Returns the statements that follow an operation, in its own block and then in the blocks around it.</summary>
+    /// <summary>
+    /// Returns the statements that follow an operation, in its own block and then in the blocks around it.
+    /// </summary>
     public static IEnumerable<IOperation> StatementsAfter(this IOperation operation) =>
-        operation.AncestorsInFunction().Prepend(operation)
+        operation
+            .AncestorsInFunction()
+            .Prepend(operation)
             .Where(one => one.Parent is IBlockOperation or ISwitchCaseOperation)
             .SelectMany(one => one.Parent!.ChildOperations.SkipWhile(sibling => sibling != one).Skip(1));
 
     /// <summary>Returns the loops of its function that may run an operation more than once.</summary>
     public static IEnumerable<ILoopOperation> Loops(this IOperation operation) =>
-        operation.AncestorsInFunction().OfType<ILoopOperation>()
-            .Where(loop => loop switch
-            {
-                IForEachLoopOperation each => !each.Collection.Contains(operation),
-                IForLoopOperation counted => !counted.Before.Any(one => one.Contains(operation)),
-                _ => true,
-            });
+        operation
+            .AncestorsInFunction()
+            .OfType<ILoopOperation>()
+            .Where(loop =>
+                loop switch
+                {
+                    IForEachLoopOperation each => !each.Collection.Contains(operation),
+                    IForLoopOperation counted => !counted.Before.Any(one => one.Contains(operation)),
+                    _ => true,
+                }
+            );
 
     /// <summary>Returns an expression without the conversions around it.</summary>
     public static IOperation Unwrapped(this IOperation value) =>
@@ -66,19 +81,29 @@ internal static class OperationTree
         };
 
     /// <summary>Returns the operation that uses a value, past any conversions.</summary>
-    public static IOperation? Consumer(this IOperation value) => value.Ancestors().FirstOrDefault(one => one is not (IConversionOperation or IDelegateCreationOperation));
+    public static IOperation? Consumer(this IOperation value) =>
+        value.Ancestors().FirstOrDefault(one => one is not (IConversionOperation or IDelegateCreationOperation));
 
-    /// <summary>Returns the argument that a value is passed in, alone or in a list, or null if it is no argument.</summary>
+    /// <summary>
+    /// Returns the argument that a value is passed in, alone or in a list, or null if it is no argument.
+    /// </summary>
     public static IArgumentOperation? AsArgument(this IOperation value) =>
         value.Consumer() switch
         {
             IArgumentOperation argument => argument,
-            (IConditionalOperation or IArrayInitializerOperation or IArrayCreationOperation or ICollectionExpressionOperation) and var outer => outer.AsArgument(),
+            (
+                IConditionalOperation
+                or IArrayInitializerOperation
+                or IArrayCreationOperation
+                or ICollectionExpressionOperation
+            )
+            and var outer => outer.AsArgument(),
             _ => null,
         };
 
     /// <summary>Returns the call that a value is passed to, or null if it is no argument of a call.</summary>
-    public static IInvocationOperation? PassedTo(this IOperation value) => value.AsArgument()?.Parent as IInvocationOperation;
+    public static IInvocationOperation? PassedTo(this IOperation value) =>
+        value.AsArgument()?.Parent as IInvocationOperation;
 
     public static IOperation? Argument(this IInvocationOperation call, string name) =>
         call.Arguments.FirstOrDefault(one => one.Parameter?.Name == name)?.Value.Unwrapped();

@@ -6,7 +6,9 @@ using static Loom.Jobs.Analyzers.Code.Variables;
 
 namespace Loom.Jobs.Analyzers.Code;
 
-/// <summary>Finds the code of a method and the uses of a symbol, in any file of the project. It is not thread-safe.</summary>
+/// <summary>
+/// Finds the code of a method and the uses of a symbol, in any file of the project. It is not thread-safe.
+/// </summary>
 internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
 {
     // With one model for each file, a piece of code is always the same operation object.
@@ -15,9 +17,18 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
 
     /// <summary>Returns the code of a method, or null if the project does not have it.</summary>
     public IOperation? BodyOf(IMethodSymbol? method) =>
-        method is null ? null : DeclarationsOf(method.PartialImplementationPart ?? method)
-            .Where(one => one is BaseMethodDeclarationSyntax or LocalFunctionStatementSyntax or AccessorDeclarationSyntax or ArrowExpressionClauseSyntax)
-            .Select(OperationOf).FirstOrDefault();
+        method is null
+            ? null
+            : DeclarationsOf(method.PartialImplementationPart ?? method)
+                .Where(one =>
+                    one
+                        is BaseMethodDeclarationSyntax
+                            or LocalFunctionStatementSyntax
+                            or AccessorDeclarationSyntax
+                            or ArrowExpressionClauseSyntax
+                )
+                .Select(OperationOf)
+                .FirstOrDefault();
 
     /// <summary>Returns the code of a lambda or a method group, also if a local variable holds it.</summary>
     public IOperation? BodyOf(IOperation? function) =>
@@ -39,7 +50,9 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
         {
             found =
             [
-                .. ScopeOf(symbol).SelectMany(scope => scope.DescendantNodes()).OfType<SimpleNameSyntax>()
+                .. ScopeOf(symbol)
+                    .SelectMany(scope => scope.DescendantNodes())
+                    .OfType<SimpleNameSyntax>()
                     .Where(name => name.Identifier.ValueText == symbol.Name)
                     .Select(name => name.AncestorsAndSelf().Select(OperationOf).FirstOrDefault(one => one is not null))
                     .OfType<IOperation>()
@@ -54,23 +67,38 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
     /// <summary>Returns the values that a variable gets, from its initializer and from assignments.</summary>
     public IEnumerable<IOperation> ValuesOf(ISymbol variable)
     {
-        IEnumerable<IOperation?> initial = DeclarationsOf(variable).SelectMany(one => one.ChildNodes()).OfType<EqualsValueClauseSyntax>()
+        IEnumerable<IOperation?> initial = DeclarationsOf(variable)
+            .SelectMany(one => one.ChildNodes())
+            .OfType<EqualsValueClauseSyntax>()
             .Select(one => (OperationOf(one) as ISymbolInitializerOperation)?.Value);
-        IEnumerable<IOperation?> assigned = UsesOf(variable).Select(use => use.Parent is IAssignmentOperation write && write.Target == use ? write.Value : null);
+        IEnumerable<IOperation?> assigned = UsesOf(variable)
+            .Select(use => use.Parent is IAssignmentOperation write && write.Target == use ? write.Value : null);
         return initial.Concat(assigned).OfType<IOperation>().Select(one => one.Unwrapped());
     }
 
-    private static ISymbol? NamedBy(IOperation use) => (use as IInvocationOperation)?.TargetMethod ?? (use as IMemberReferenceOperation)?.Member ?? SymbolOf(use);
+    private static ISymbol? NamedBy(IOperation use) =>
+        (use as IInvocationOperation)?.TargetMethod ?? (use as IMemberReferenceOperation)?.Member ?? SymbolOf(use);
 
     private IEnumerable<SyntaxNode> ScopeOf(ISymbol symbol) =>
-        symbol.DeclaredAccessibility is Accessibility.Private or Accessibility.NotApplicable && symbol.ContainingType is { } owner
+        symbol.DeclaredAccessibility is Accessibility.Private or Accessibility.NotApplicable
+        && symbol.ContainingType is { } owner
             ? DeclarationsOf(owner)
-            : file.Compilation.SyntaxTrees.Select(tree => tree.GetRoot(token));
+            : file
+                .Compilation.SyntaxTrees.Where(tree => tree.GetText(token).ToString().Contains(symbol.Name))
+                .Select(tree => tree.GetRoot(token));
 
     private IEnumerable<SyntaxNode> DeclarationsOf(ISymbol symbol) =>
-        symbol.OriginalDefinition.DeclaringSyntaxReferences.Where(one => file.Compilation.ContainsSyntaxTree(one.SyntaxTree)).Select(one => one.GetSyntax(token));
+        symbol
+            .OriginalDefinition.DeclaringSyntaxReferences.Where(one =>
+                file.Compilation.ContainsSyntaxTree(one.SyntaxTree)
+            )
+            .Select(one => one.GetSyntax(token));
 
-    [SuppressMessage("MicrosoftCodeAnalysisPerformance", "RS1030", Justification = "Only the helpers that a workflow uses are bound.")]
+    [SuppressMessage(
+        "MicrosoftCodeAnalysisPerformance",
+        "RS1030",
+        Justification = "Only the helpers that a workflow uses are bound."
+    )]
     private IOperation? OperationOf(SyntaxNode node)
     {
         if (!models.TryGetValue(node.SyntaxTree, out SemanticModel? model))

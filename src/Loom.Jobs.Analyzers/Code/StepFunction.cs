@@ -4,7 +4,9 @@ using static Loom.Jobs.Analyzers.Code.Variables;
 
 namespace Loom.Jobs.Analyzers.Code;
 
-/// <summary>The function of a step or of its undo, with the local functions and methods of the same object that it calls.</summary>
+/// <summary>
+/// The function of a step or of its undo, with the local functions and methods of the same object that it calls.
+/// </summary>
 internal sealed class StepFunction
 {
     private readonly WorkflowCode code;
@@ -27,13 +29,20 @@ internal sealed class StepFunction
     /// <summary>Returns the functions that a call passes to <c>StepAsync</c>, itself or through a helper.</summary>
     public static IEnumerable<StepFunction> Of(IOperation call, WorkflowCode code)
     {
-        IEnumerable<IOperation> arguments = call.ChildOperations.OfType<IArgumentOperation>()
+        IEnumerable<IOperation> arguments = call
+            .ChildOperations.OfType<IArgumentOperation>()
             .Where(one => one.Value.Type?.TypeKind == TypeKind.Delegate)
-            .SelectMany(one => one.Value.Unwrapped() is IConditionalOperation choice ? choice.ChildOperations.Skip(1) : [one.Value]);
+            .SelectMany(one =>
+                one.Value.Unwrapped() is IConditionalOperation choice ? choice.ChildOperations.Skip(1) : [one.Value]
+            );
         foreach (IOperation argument in arguments.Select(one => one.Unwrapped()))
         {
             bool isOfOtherObject = argument is IMethodReferenceOperation { Instance: { } owner } && !IsThis(owner);
-            if (!isOfOtherObject && code.RoleOf(argument) is FunctionRole.Step or FunctionRole.Undo && code.Source.BodyOf(argument) is { } body)
+            if (
+                !isOfOtherObject
+                && code.RoleOf(argument) is FunctionRole.Step or FunctionRole.Undo
+                && code.Source.BodyOf(argument) is { } body
+            )
             {
                 yield return new StepFunction(code, argument, body);
             }
@@ -47,7 +56,10 @@ internal sealed class StepFunction
     public ISymbol? WorkflowVariableOf(IOperation? value)
     {
         ISymbol? variable = PathOf(value).FirstOrDefault();
-        if (variable is null or IMethodSymbol or { IsStatic: true } || bodies.Exists(body => IsDeclaredIn(variable, body)))
+        if (
+            variable is null or IMethodSymbol or { IsStatic: true }
+            || bodies.Exists(body => IsDeclaredIn(variable, body))
+        )
         {
             return null;
         }
@@ -65,7 +77,10 @@ internal sealed class StepFunction
         bodies.Add(body);
         foreach (IOperation part in body.Descendants())
         {
-            if (part is IInvocationOperation call && (IsThis(call.Instance) || call.TargetMethod.MethodKind == MethodKind.LocalFunction))
+            if (
+                part is IInvocationOperation call
+                && (IsThis(call.Instance) || call.TargetMethod.MethodKind == MethodKind.LocalFunction)
+            )
             {
                 Add(code.Source.BodyOf(call.TargetMethod));
             }

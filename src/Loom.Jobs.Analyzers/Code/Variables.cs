@@ -8,15 +8,39 @@ internal static class Variables
 {
     private static readonly HashSet<string> ChangingMethods =
     [
-        "Add", "AddRange", "AddFirst", "AddLast", "TryAdd", "Insert", "Enqueue", "Dequeue", "TryDequeue", "Push", "Pop", "TryPop", "Append", "AppendLine",
-        "Remove", "RemoveAt", "RemoveAll", "RemoveRange", "TryRemove", "Clear", "Sort", "Reverse", "UnionWith", "ExceptWith", "IntersectWith",
+        "Add",
+        "AddRange",
+        "AddFirst",
+        "AddLast",
+        "TryAdd",
+        "Insert",
+        "Enqueue",
+        "Dequeue",
+        "TryDequeue",
+        "Push",
+        "Pop",
+        "TryPop",
+        "Append",
+        "AppendLine",
+        "Remove",
+        "RemoveAt",
+        "RemoveAll",
+        "RemoveRange",
+        "TryRemove",
+        "Clear",
+        "Sort",
+        "Reverse",
+        "UnionWith",
+        "ExceptWith",
+        "IntersectWith",
     ];
 
     public static bool AreSame(ISymbol? one, ISymbol? other) =>
         one is not null && SymbolEqualityComparer.Default.Equals(one.OriginalDefinition, other?.OriginalDefinition);
 
     /// <summary>Returns whether an expression is <c>this</c>, and not the new object of an initializer.</summary>
-    public static bool IsThis(IOperation? value) => value is IInstanceReferenceOperation { ReferenceKind: InstanceReferenceKind.ContainingTypeInstance };
+    public static bool IsThis(IOperation? value) =>
+        value is IInstanceReferenceOperation { ReferenceKind: InstanceReferenceKind.ContainingTypeInstance };
 
     /// <summary>Returns the variable that an expression names, or null for any other expression.</summary>
     public static ISymbol? SymbolOf(IOperation? operation) =>
@@ -39,7 +63,11 @@ internal static class Variables
             IConversionOperation conversion => PathOf(conversion.Operand),
             IArrayElementReferenceOperation element => PathOf(element.ArrayReference),
             IPropertyReferenceOperation { Property.IsIndexer: true } element => PathOf(element.Instance),
-            IMemberReferenceOperation member when PathOf(member.Instance) is { Count: > 0 } owner => [.. owner, member.Member],
+            IMemberReferenceOperation member when PathOf(member.Instance) is { Count: > 0 } owner =>
+            [
+                .. owner,
+                member.Member,
+            ],
             _ => [],
         };
 
@@ -52,22 +80,37 @@ internal static class Variables
             IArgumentOperation { Parameter.RefKind: RefKind.Ref or RefKind.Out } argument => argument.Value,
             IInvocationOperation call when ChangesCollection(call.TargetMethod) => call.Instance,
             IMethodReferenceOperation group when ChangesCollection(group.Method) => group.Instance,
-            { Parent: ITupleOperation { Parent: IDeconstructionAssignmentOperation all } tuple } when all.Target == tuple => write,
+            { Parent: ITupleOperation { Parent: IDeconstructionAssignmentOperation all } tuple }
+                when all.Target == tuple => write,
             _ => null,
         };
 
-    /// <summary>Returns the initializer of a local variable, or the expression itself if it is no local variable.</summary>
+    /// <summary>
+    /// Returns the initializer of a local variable, or the expression itself if it is no local variable.
+    /// </summary>
     public static IOperation? OriginOf(IOperation? value) =>
         value is ILocalReferenceOperation { Local: var local }
-            ? value.Root().Descendants().OfType<IVariableDeclaratorOperation>().FirstOrDefault(one => AreSame(one.Symbol, local))?.Initializer?.Value.Unwrapped()
+            ? value
+                .Root()
+                .Descendants()
+                .OfType<IVariableDeclaratorOperation>()
+                .FirstOrDefault(one => AreSame(one.Symbol, local))
+                ?.Initializer?.Value.Unwrapped()
             : value;
 
-    public static bool Mentions(IOperation code, ISymbol? variable) => code.DescendantsAndSelf().Any(one => AreSame(SymbolOf(one), variable));
+    public static bool Mentions(IOperation code, ISymbol? variable) =>
+        code.DescendantsAndSelf().Any(one => AreSame(SymbolOf(one), variable));
 
     public static bool IsDeclaredIn(ISymbol variable, IOperation code) =>
-        variable.Locations.Any(place => place.SourceTree == code.Syntax.SyntaxTree && code.Syntax.Span.Contains(place.SourceSpan));
+        variable.Locations.Any(place =>
+            place.SourceTree == code.Syntax.SyntaxTree && code.Syntax.Span.Contains(place.SourceSpan)
+        );
 
     private static bool ChangesCollection(IMethodSymbol method) =>
         ChangingMethods.Contains(method.Name)
-        && method.ContainingNamespace.ToString() is "System.Collections.Generic" or "System.Collections.Concurrent" or "System.Collections.ObjectModel" or "System.Text";
+        && method.ContainingNamespace.ToString()
+            is "System.Collections.Generic"
+                or "System.Collections.Concurrent"
+                or "System.Collections.ObjectModel"
+                or "System.Text";
 }

@@ -1,11 +1,13 @@
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Code;
 
-/// <summary>Tells the code that a replay runs from the code of steps and services, and follows it through helpers.</summary>
+/// <summary>
+/// Tells the code that a replay runs from the code of steps and services, and follows it through helpers.
+/// </summary>
 internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
 {
     public ProjectSource Source => source;
@@ -16,12 +18,18 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
     public FunctionRole RoleOf(IOperation function) => RoleOf(function, []);
 
     /// <summary>Returns whether a function runs outside of the replay, where it may do I/O.</summary>
-    public bool IsStepCode(IOperation function) => RoleOf(function) is FunctionRole.Step or FunctionRole.Undo or FunctionRole.Transaction;
+    public bool IsStepCode(IOperation function) =>
+        RoleOf(function) is FunctionRole.Step or FunctionRole.Undo or FunctionRole.Transaction;
 
-    /// <summary>Returns whether an operation lies in a function with one of these roles, or in a helper that only such functions use.</summary>
+    /// <summary>
+    /// Returns whether an operation lies in a function with one of these roles, or in a helper that only such functions
+    /// use.
+    /// </summary>
     public bool RunsOnlyIn(IOperation operation, params FunctionRole[] roles) => RunsOnlyIn(operation, roles, []);
 
-    /// <summary>Returns the operations that a piece of code runs, with those of its helpers and without those of its steps.</summary>
+    /// <summary>
+    /// Returns the operations that a piece of code runs, with those of its helpers and without those of its steps.
+    /// </summary>
     /// <param name="start">The piece of code.</param>
     /// <param name="skips">Says which further parts to leave out.</param>
     public IEnumerable<IOperation> Reach(IOperation start, Func<IOperation, bool>? skips = null)
@@ -60,22 +68,47 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
         && (call.TargetMethod.MethodKind == MethodKind.DelegateInvoke || SharesJob(call))
         && source.CalleeOf(call) is null;
 
-    public bool SharesJob(IInvocationOperation call) => HoldsJob(call.Instance?.Type) || call.Arguments.Any(one => HoldsJob(one.Value.Unwrapped().Type));
+    public bool SharesJob(IInvocationOperation call) =>
+        HoldsJob(call.Instance?.Type) || call.Arguments.Any(one => HoldsJob(one.Value.Unwrapped().Type));
 
-    /// <summary>Returns whether an expression is an injected service or a part of one, and so belongs to the outside world.</summary>
+    /// <summary>
+    /// Returns whether an expression is an injected service or a part of one, and so belongs to the outside world.
+    /// </summary>
     public bool IsService(IOperation? value) =>
         PathOf(value).FirstOrDefault() switch
         {
             IParameterSymbol parameter => IsInjected(parameter),
-            (IFieldSymbol or IPropertySymbol) and { IsStatic: false } member => source.ValuesOf(member)
+            (IFieldSymbol or IPropertySymbol) and { IsStatic: false } member => source
+                .ValuesOf(member)
                 .Where(one => one is not IObjectCreationOperation && one.Root() is not IMethodBodyOperation)
-                .SelectMany(one => one.DescendantsAndSelf()).OfType<IParameterReferenceOperation>().Any(one => IsInjected(one.Parameter)),
+                .SelectMany(one => one.DescendantsAndSelf())
+                .OfType<IParameterReferenceOperation>()
+                .Any(one => IsInjected(one.Parameter)),
             _ => false,
         };
 
+    /// <summary>Returns the places that call or name a helper. The entry of a workflow has none.</summary>
+    public List<IOperation> CallersOf(IOperation function) =>
+        function.Method() is { } method && !IsEntry(method) ? source.UsesOf(method) : [];
+
+    /// <summary>Returns whether a method is the one with which Loom starts a workflow.</summary>
+    public static bool IsEntry(IMethodSymbol method) =>
+        (method.ExplicitInterfaceImplementations.FirstOrDefault() ?? method).Name == "RunAsync"
+        && TakesJob(method)
+        && IsWorkflowClass(method.ContainingType);
+
+    /// <summary>
+    /// Returns whether a lambda or method group takes a job, so that the code around it is not a part of its workflow.
+    /// </summary>
+    public static bool IsWholeWorkflow(IOperation function) =>
+        TakesJob((function as IAnonymousFunctionOperation)?.Symbol ?? (function as IMethodReferenceOperation)?.Method);
+
     // A helper gets both services and data from its workflow, so there we can only go by the type.
     private bool IsInjected(IParameterSymbol parameter) =>
-        (parameter.ContainingSymbol is IMethodSymbol { MethodKind: MethodKind.Constructor } && IsWorkflowClass(parameter.ContainingType))
+        (
+            parameter.ContainingSymbol is IMethodSymbol { MethodKind: MethodKind.Constructor }
+            && IsWorkflowClass(parameter.ContainingType)
+        )
         || (parameter.Type.TypeKind == TypeKind.Interface && !IsOfDotNet(parameter.Type) && !HoldsJob(parameter.Type));
 
     private IEnumerable<IOperation> PartsOf(IOperation operation)
@@ -90,10 +123,9 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
         return operation.ChildOperations.Where(RunsWithParent).Append(helper).OfType<IOperation>();
     }
 
-    // A function that takes a job is a workflow of its own, and the code that registers it is none.
     private bool RunsWithParent(IOperation part) =>
-        ((part as IAnonymousFunctionOperation)?.Symbol ?? (part as IMethodReferenceOperation)?.Method) is { } function
-            ? !IsStepCode(part) && !function.Parameters.Any(one => IsContext(one.Type))
+        part is IAnonymousFunctionOperation or IMethodReferenceOperation
+            ? !IsStepCode(part) && !IsWholeWorkflow(part)
             : part is not ILocalFunctionOperation;
 
     private FunctionRole RoleOf(IOperation function, HashSet<IOperation> seen)
@@ -114,8 +146,25 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
             return RoleOf(function.Function(), seen);
         }
 
-        ISymbol? variable = (ISymbol?)parameter ?? (function.Consumer()?.Parent as IVariableDeclaratorOperation)?.Symbol;
-        return variable is null ? FunctionRole.None : source.UsesOf(variable).Select(use => RoleOf(use, seen)).FirstOrDefault(role => role != FunctionRole.None);
+        // Branches may also come from a query or a list.
+        if (
+            function.Consumer() is IReturnOperation
+            && function.Function().PassedTo() is { TargetMethod.Name: "Select" } query
+        )
+        {
+            return RoleOf(query, seen);
+        }
+
+        ISymbol? list = function.PassedTo() is { } call ? SymbolOf(TargetOf(call)) : null;
+        ISymbol? variable = list
+            ?? (ISymbol?)parameter
+            ?? (function.Consumer()?.Parent as IVariableDeclaratorOperation)?.Symbol;
+        return variable is null
+            ? FunctionRole.None
+            : source
+                .UsesOf(variable)
+                .Select(use => RoleOf(use, seen))
+                .FirstOrDefault(role => role != FunctionRole.None);
     }
 
     private static FunctionRole RoleOf(IParameterSymbol parameter) =>
@@ -132,9 +181,13 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
 
     private bool RunsOnlyIn(IOperation operation, FunctionRole[] roles, HashSet<IOperation> seen)
     {
-        if (operation is IAnonymousFunctionOperation or IMethodReferenceOperation && roles.Contains(RoleOf(operation)))
+        // The innermost role counts: a race stops its loser even inside a clean-up.
+        if (
+            operation is IAnonymousFunctionOperation or IMethodReferenceOperation
+            && RoleOf(operation) is not FunctionRole.None and var role
+        )
         {
-            return true;
+            return roles.Contains(role);
         }
 
         IOperation function = operation.Function();
@@ -151,13 +204,4 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
         List<IOperation> callers = [.. CallersOf(function).Where(one => !function.Contains(one))];
         return callers.Count > 0 && callers.TrueForAll(one => RunsOnlyIn(one, roles, seen));
     }
-
-    /// <summary>Returns the places that call or name a helper. The entry of a workflow has none.</summary>
-    public List<IOperation> CallersOf(IOperation function) => function.Method() is { } method && !IsEntry(method) ? source.UsesOf(method) : [];
-
-    /// <summary>Returns whether a method is the one with which Loom starts a workflow.</summary>
-    public static bool IsEntry(IMethodSymbol method) =>
-        (method.ExplicitInterfaceImplementations.FirstOrDefault() ?? method).Name == "RunAsync"
-        && method.Parameters.Any(one => IsContext(one.Type))
-        && IsWorkflowClass(method.ContainingType);
 }

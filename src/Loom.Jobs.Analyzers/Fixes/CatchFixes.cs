@@ -14,7 +14,8 @@ internal static class CatchFixes
     private const string CleanUpTitle = "Run it as a clean-up, also after a cancel";
     private const string FallbackTitle = "Run this block only after a failure, and not after a cancel";
 
-    public static IEnumerable<Fix> LetCancelPass(FixSite site) => LetCancelPass((CatchClauseSyntax)site.Operation.Syntax);
+    public static IEnumerable<Fix> LetCancelPass(FixSite site) =>
+        LetCancelPass((CatchClauseSyntax)site.Operation.Syntax);
 
     public static IEnumerable<Fix> OfCleanUp(FixSite site)
     {
@@ -24,30 +25,53 @@ internal static class CatchFixes
         IEnumerable<Fix> fixes = Wrap(site, block, cleanUps.ExposedCallsOf(block).Last());
 
         // Only the author knows whether a block that goes on is a fallback. Most are, so that fix comes first.
-        bool mayBeFallback = block is ICatchClauseOperation clause && CancelCatches.IsCatchAll(clause.ExceptionType) && !CleanUps.LeadsToThrow(call, block);
+        bool mayBeFallback =
+            block is ICatchClauseOperation clause
+            && CancelCatches.IsCatchAll(clause.ExceptionType)
+            && !CleanUps.LeadsToThrow(call, block);
         return mayBeFallback ? LetCancelPass((CatchClauseSyntax)block.Syntax).Concat(fixes) : fixes;
     }
 
-    /// <summary>Replaces <c>SuppressThrowing</c>, or a <c>ContinueWith</c> that ignores its task, with a catch.</summary>
+    /// <summary>
+    /// Replaces <c>SuppressThrowing</c>, or a <c>ContinueWith</c> that ignores its task, with a catch.
+    /// </summary>
     public static IEnumerable<Fix> CatchFailure(FixSite site)
     {
-        if (site.Operation is not IInvocationOperation { Instance: { } task } call || call.Statement() is not IExpressionStatementOperation { Operation: IAwaitOperation } statement)
+        if (
+            site.Operation is not IInvocationOperation { Instance: { } task } call
+            || call.Statement() is not IExpressionStatementOperation { Operation: IAwaitOperation } statement
+        )
         {
             yield break;
         }
 
-        bool isAlone = call.Ancestors().TakeWhile(one => one != statement).All(one => one is IAwaitOperation or IArgumentOperation or IInvocationOperation { TargetMethod.Name: "Unwrap" });
-        string? next = call.Arguments.Length != 1 ? null : call.Arguments[0].Value.Unwrapped() switch
-        {
-            _ when IsTaskCall(call, "ConfigureAwait") => "",
-            IAnonymousFunctionOperation { Syntax: LambdaExpressionSyntax { ExpressionBody: { } body }, Symbol: var lambda } =>
-                IsTask(lambda.ReturnType) && !lambda.IsAsync ? $"\nawait {body};" : $"\n{body};",
-            IAnonymousFunctionOperation { Body: var body } when !body.PartsInFunction().Any(one => one is IReturnOperation { IsImplicit: false }) => $"\n{body.Syntax}",
-            _ => null,
-        };
+        bool isAlone = call.Ancestors()
+            .TakeWhile(one => one != statement)
+            .All(one =>
+                one is IAwaitOperation or IArgumentOperation or IInvocationOperation { TargetMethod.Name: "Unwrap" }
+            );
+        string? next =
+            call.Arguments.Length != 1
+                ? null
+                : call.Arguments[0].Value.Unwrapped() switch
+                {
+                    _ when IsTaskCall(call, "ConfigureAwait") => "",
+                    IAnonymousFunctionOperation
+                    {
+                        Syntax: LambdaExpressionSyntax { ExpressionBody: { } body },
+                        Symbol: var lambda
+                    } => IsTask(lambda.ReturnType) && !lambda.IsAsync ? $"\nawait {body};" : $"\n{body};",
+                    IAnonymousFunctionOperation { Body: var body }
+                        when !body.PartsInFunction().Any(one => one is IReturnOperation { IsImplicit: false }) =>
+                        $"\n{body.Syntax}",
+                    _ => null,
+                };
         if (isAlone && next is not null)
         {
-            yield return new Fix("Await it, and catch its failure").Replace(statement.Syntax, $"try\n{{\nawait {task.Syntax};\n}}\ncatch (StepFailedException)\n{{\n}}{next}");
+            yield return new Fix("Await it, and catch its failure").Replace(
+                statement.Syntax,
+                $"try\n{{\nawait {task.Syntax};\n}}\ncatch (StepFailedException)\n{{\n}}{next}"
+            );
         }
     }
 
@@ -61,13 +85,24 @@ internal static class CatchFixes
         yield return new Fix(FallbackTitle).Insert(clause.SpanStart, "catch (JobCanceledException)\n{\nthrow;\n}\n");
     }
 
-    /// <summary>Tries one clean-up for all calls of the block, then one for the first statement, and then one for the first call.</summary>
+    /// <summary>
+    /// Tries one clean-up for all calls of the block, then one for the first statement, and then one for the first
+    /// call.
+    /// </summary>
     private static IEnumerable<Fix> Wrap(FixSite site, IOperation block, IOperation lastCall)
     {
         IOperation call = site.Operation;
         string start = $"{site.Job}.CleanUpAsync({site.NewCallName("clean-up")}, ";
-        IOperation first = call.Ancestors().TakeWhile(one => one != block).LastOrDefault(one => one.Parent is IBlockOperation) ?? call.Statement();
-        IOperation[] all = [.. first.Parent!.ChildOperations.SkipWhile(one => one != first).TakeWhile(one => !one.EndsAfter(lastCall) || one.Contains(lastCall))];
+        IOperation first = call.Ancestors()
+            .TakeWhile(one => one != block)
+            .LastOrDefault(one => one.Parent is IBlockOperation)
+            ?? call.Statement();
+        IOperation[] all =
+        [
+            .. first
+                .Parent!.ChildOperations.SkipWhile(one => one != first)
+                .TakeWhile(one => !one.EndsAfter(lastCall) || one.Contains(lastCall)),
+        ];
         Fix single = new Fix(CleanUpTitle).Replace(call.Syntax, $"{start}() => {call.Syntax})");
         if (call == lastCall && call.Parent is IAwaitOperation && call.Parent.Parent == first)
         {
@@ -75,8 +110,16 @@ internal static class CatchFixes
         }
 
         // A clean-up must also await the tasks that it starts, and that may happen further down.
-        IOperation[] rest = [.. first.Parent.ChildOperations.SkipWhile(one => one != first).TakeWhile(one => one is not (IThrowOperation or IReturnOperation))];
-        bool storesTasks = all.SelectMany(one => one.PartsInFunction()).Any(one => one is IInvocationOperation && site.Code.MayCallJob(one) && DiscardedTasks.VariableOf(one) is not null);
+        IOperation[] rest =
+        [
+            .. first
+                .Parent.ChildOperations.SkipWhile(one => one != first)
+                .TakeWhile(one => one is not (IThrowOperation or IReturnOperation)),
+        ];
+        bool storesTasks = all.SelectMany(one => one.PartsInFunction())
+            .Any(one =>
+                one is IInvocationOperation && site.Code.MayCallJob(one) && DiscardedTasks.VariableOf(one) is not null
+            );
         IOperation[][] ranges = storesTasks ? [rest] : [all, [call.Statement()]];
         foreach (IOperation[] statements in ranges.Where(CanMove))
         {
@@ -87,7 +130,11 @@ internal static class CatchFixes
     }
 
     private static bool CanMove(IOperation[] statements) =>
-        statements.Length > 0 && !statements[0].IsImplicit && !statements.SelectMany(one => one.PartsInFunction()).Any(one => one is IReturnOperation or IThrowOperation || IsJobCall(one, "ContinueAsNewAsync"));
+        statements.Length > 0
+        && !statements[0].IsImplicit
+        && !statements
+            .SelectMany(one => one.PartsInFunction())
+            .Any(one => one is IReturnOperation or IThrowOperation || IsJobCall(one, "ContinueAsNewAsync"));
 
     private static Fix Wrap(FixSite site, IOperation[] statements, string start)
     {
@@ -96,7 +143,11 @@ internal static class CatchFixes
         string declarations = "";
 
         // A variable that the rest of the block reads must be declared outside of the new function.
-        foreach (IVariableDeclarationOperation line in statements.OfType<IVariableDeclarationGroupOperation>().SelectMany(one => one.Declarations))
+        foreach (
+            IVariableDeclarationOperation line in statements
+                .OfType<IVariableDeclarationGroupOperation>()
+                .SelectMany(one => one.Declarations)
+        )
         {
             IVariableDeclaratorOperation variable = line.Declarators[0];
             if (site.Code.Source.UsesOf(variable.Symbol).Exists(use => use.EndsAfter(last)))
@@ -106,6 +157,7 @@ internal static class CatchFixes
             }
         }
 
-        return fix.Insert(statements[0].Syntax.SpanStart, $"{declarations}await {start}async () =>\n{{\n").Insert(last.Syntax.Span.End, "\n});");
+        return fix.Insert(statements[0].Syntax.SpanStart, $"{declarations}await {start}async () =>\n{{\n")
+            .Insert(last.Syntax.Span.End, "\n});");
     }
 }

@@ -1,10 +1,13 @@
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Formatting;
 using Microsoft.CodeAnalysis.Text;
 
 namespace Loom.Jobs.Analyzers.Fixes;
 
-/// <summary>A change of a file's text. Of several fixes with the same title, the first one that compiles is offered.</summary>
+/// <summary>
+/// A change of a file's text. Of several fixes with the same title, the first one that compiles is offered.
+/// </summary>
 internal sealed class Fix(string title)
 {
     private readonly List<TextChange> changes = [];
@@ -31,11 +34,24 @@ internal sealed class Fix(string title)
     public async Task<Document> ApplyAsync(Document document, CancellationToken token)
     {
         SourceText before = await document.GetTextAsync(token).ConfigureAwait(false);
-        string lineEnd = before.ToString().Contains("\r\n") ? "\r\n" : "\n";
-        SourceText after = before.WithChanges(
-            changes.OrderBy(one => one.Span).Select(one => new TextChange(one.Span, one.NewText!.Replace("\r\n", "\n").Replace("\n", lineEnd))));
+        SourceText after = before.WithChanges(changes.OrderBy(one => one.Span).Select(one => Indent(one, before)));
         int end = changes.Max(one => one.Span.End) + after.Length - before.Length;
         TextSpan changed = TextSpan.FromBounds(changes.Min(one => one.Span.Start), end);
-        return await Formatter.FormatAsync(document.WithText(after), changed, cancellationToken: token).ConfigureAwait(false);
+        return await Formatter
+            .FormatAsync(document.WithText(after), changed, cancellationToken: token)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Starts new lines like the line of the change, because the formatter does not move the brace of a lambda.
+    /// </summary>
+    private static TextChange Indent(TextChange change, SourceText file)
+    {
+        TextLine line = file.Lines.GetLineFromPosition(change.Span.Start);
+        string lineEnd = line.EndIncludingLineBreak - line.End == 2 ? "\r\n" : "\n";
+        string indentation = string.Concat(line.ToString().TakeWhile(char.IsWhiteSpace));
+
+        // A line that is indented already was copied from the file, and stays as it is.
+        return new TextChange(change.Span, Regex.Replace(change.NewText!, @"(?<!\r)\n(?!\s)", lineEnd + indentation));
     }
 }

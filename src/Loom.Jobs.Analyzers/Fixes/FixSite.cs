@@ -3,8 +3,8 @@ using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Microsoft.CodeAnalysis.Operations;
 using Microsoft.CodeAnalysis.Text;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Fixes;
 
@@ -15,7 +15,9 @@ internal sealed class FixSite(SemanticModel model, IOperation operation, Workflo
 
     public WorkflowCode Code => code;
 
-    /// <summary>The name of the job here. Where there is none, a fix that needs it does not compile, and is not offered.</summary>
+    /// <summary>
+    /// The name of the job here. Where there is none, a fix that needs it does not compile, and is not offered.
+    /// </summary>
     public string Job => model.LookupSymbols(Position).FirstOrDefault(one => IsContext(TypeOf(one)))?.Name ?? "job";
 
     private int Position => operation.Syntax.SpanStart;
@@ -28,15 +30,21 @@ internal sealed class FixSite(SemanticModel model, IOperation operation, Workflo
     }
 
     /// <summary>Returns the type of a task's result, or null if it has none.</summary>
-    public static ITypeSymbol? ResultOf(IOperation task) => (task.Type as INamedTypeSymbol)?.TypeArguments.FirstOrDefault();
+    public static ITypeSymbol? ResultOf(IOperation task) =>
+        (task.Type as INamedTypeSymbol)?.TypeArguments.FirstOrDefault();
 
     /// <summary>Returns the statement that declares a local variable and no other, or null.</summary>
     public static SyntaxNode? DeclarationOf(IOperation use) =>
-        use is ILocalReferenceOperation && OriginOf(use)?.Statement().Syntax is LocalDeclarationStatementSyntax { Declaration.Variables.Count: 1 } line ? line : null;
+        use is ILocalReferenceOperation
+        && OriginOf(use)?.Statement().Syntax is LocalDeclarationStatementSyntax { Declaration.Variables.Count: 1 } line
+            ? line
+            : null;
 
     public string TextOf(ITypeSymbol type) => type.ToMinimalDisplayString(model, Position);
 
-    /// <summary>Returns a quoted name for a new call of the job, with a number if the file has that name already.</summary>
+    /// <summary>
+    /// Returns a quoted name for a new call of the job, with a number if the file has that name already.
+    /// </summary>
     public string NewCallName(string stem)
     {
         string file = model.SyntaxTree.ToString();
@@ -44,7 +52,8 @@ internal sealed class FixSite(SemanticModel model, IOperation operation, Workflo
     }
 
     /// <summary>Returns a name for a new variable, with a number if the member has that name already.</summary>
-    public string NewVariable(string stem) => Numbered(stem, "").First(one => !operation.Root().Syntax.DescendantTokens().Any(token => token.Text == one));
+    public string NewVariable(string stem) =>
+        Numbered(stem, "").First(one => !operation.Root().Syntax.DescendantTokens().Any(token => token.Text == one));
 
     private static IEnumerable<string> Numbered(string stem, string separator) =>
         Enumerable.Range(1, int.MaxValue).Select(number => number == 1 ? stem : $"{stem}{separator}{number}");

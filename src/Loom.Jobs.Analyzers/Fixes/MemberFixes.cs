@@ -17,7 +17,8 @@ internal static class MemberFixes
             "DateTime.UtcNow" => $"{site.Job}.UtcNow.UtcDateTime",
             "DateTimeOffset.UtcNow" or "TimeProvider.GetUtcNow" => $"{site.Job}.UtcNow",
             "Guid.NewGuid" => $"{site.Job}.NewGuid({NameFor(site)})",
-            "Task.Delay" when call!.Argument("delay") is { } delay => $"{site.Job}.DelayAsync({NameFor(site)}, {delay.Syntax})",
+            "Task.Delay" when call!.Argument("delay") is { } delay =>
+                $"{site.Job}.DelayAsync({NameFor(site)}, {delay.Syntax})",
             "Task.Result" => $"(await {((IPropertyReferenceOperation)site.Operation).Instance!.Syntax})",
             "Task.Wait" when call!.Arguments.IsEmpty => $"await {call.Instance!.Syntax}",
             _ => null,
@@ -30,7 +31,10 @@ internal static class MemberFixes
         SyntaxNode call = site.Operation.Syntax;
         if (site.Operation.Parent is IAwaitOperation && !site.Code.CallsJob(site.Operation))
         {
-            yield return new Fix("Move it into a step").Replace(call, $"{site.Job}.StepAsync({NameFor(site)}, _ => {call})");
+            yield return new Fix("Move it into a step").Replace(
+                call,
+                $"{site.Job}.StepAsync({NameFor(site)}, _ => {call})"
+            );
         }
     }
 
@@ -46,6 +50,7 @@ internal static class MemberFixes
     public static string NameFor(FixSite site) =>
         site.NewCallName(
             site.Operation.Syntax.FirstAncestorOrSelf<VariableDeclaratorSyntax>()?.Identifier.Text
-            ?? (site.Operation as IInvocationOperation)?.TargetMethod.Name.Replace("Async", "")
-            ?? "step");
+                ?? (site.Operation as IInvocationOperation)?.TargetMethod.Name.Replace("Async", "")
+                ?? "step"
+        );
 }

@@ -2,8 +2,8 @@ using Loom.Jobs.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Microsoft.CodeAnalysis.Operations;
-using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 using static Loom.Jobs.Analyzers.Code.Variables;
+using static Loom.Jobs.Analyzers.Code.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers.Fixes;
 
@@ -19,7 +19,9 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
     /// <summary>The expressions that compare the winner with one of the tasks.</summary>
     private readonly Dictionary<IOperation, (int Index, bool IsEqual)> tests = [];
 
-    /// <summary>Returns null if the workflow uses the tasks or the winner in a way whose meaning could change.</summary>
+    /// <summary>
+    /// Returns null if the workflow uses the tasks or the winner in a way whose meaning could change.
+    /// </summary>
     public Fix? ToFix()
     {
         IOperation? winner = IsTaskCall(call, "WaitAny") ? call : call.Parent as IAwaitOperation;
@@ -28,7 +30,8 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
             return null;
         }
 
-        IVariableDeclaratorOperation? variable = winner == call ? null : winner.Consumer()?.Parent as IVariableDeclaratorOperation;
+        IVariableDeclaratorOperation? variable =
+            winner == call ? null : winner.Consumer()?.Parent as IVariableDeclaratorOperation;
         List<IOperation> uses = variable is null ? [winner] : site.Code.Source.UsesOf(variable.Symbol);
         uses.ForEach(NoteTest);
         bool isPolled = winner.Parent is IExpressionStatementOperation && RewritePolls(site.NewVariable("winner"));
@@ -44,7 +47,8 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
             return fix.Replace(winner.Syntax, $"var {site.NewVariable("winner")} = {race}");
         }
 
-        if (variable is null) {
+        if (variable is null)
+        {
             return RewriteWinner(winner, $"({race})", race) ? fix : null;
         }
 
@@ -65,11 +69,17 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
         }
     }
 
-    /// <summary>Takes <c>task.IsCompleted</c> in the statement after the race for the question whether that task has won.</summary>
+    /// <summary>
+    /// Takes <c>task.IsCompleted</c> in the statement after the race for the question whether that task has won.
+    /// </summary>
     /// <returns>Whether there is such a test.</returns>
     private bool RewritePolls(string winner)
     {
-        IEnumerable<IOperation> conditions = call.StatementsAfter().Take(1).SelectMany(one => one.PartsInFunction()).OfType<IConditionalOperation>().Select(one => one.Condition);
+        IEnumerable<IOperation> conditions = call.StatementsAfter()
+            .Take(1)
+            .SelectMany(one => one.PartsInFunction())
+            .OfType<IConditionalOperation>()
+            .Select(one => one.Condition);
         foreach (IOperation condition in conditions)
         {
             IOperation poll = (condition as IUnaryOperation)?.Operand ?? condition;
@@ -108,7 +118,9 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
         return true;
     }
 
-    /// <summary>Returns the function for a task, and rewrites the other uses of that task. Returns null if it cannot.</summary>
+    /// <summary>
+    /// Returns the function for a task, and rewrites the other uses of that task. Returns null if it cannot.
+    /// </summary>
     private string? BranchOf(IOperation task)
     {
         if (task is not ILocalReferenceOperation { Local: var local })
@@ -116,15 +128,23 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
             return task is IInvocationOperation ? $"() => {task.Syntax}" : null;
         }
 
-        List<IOperation> uses = [.. site.Code.Source.UsesOf(local).Where(one => one != task).Select(one => one.Consumer()!).Where(one => !tests.ContainsKey(one))];
+        List<IOperation> uses =
+        [
+            .. site
+                .Code.Source.UsesOf(local)
+                .Where(one => one != task)
+                .Select(one => one.Consumer()!)
+                .Where(one => !tests.ContainsKey(one)),
+        ];
         if (!uses.TrueForAll(TakesResult) || OriginOf(task) is not IInvocationOperation start)
         {
             return null;
         }
 
-        if (!StartsWithRace(start) || !uses.TrueForAll(use => WinnersAt(use).SequenceEqual([tasks.IndexOf(task)])))
+        bool isUsedAsLoser = !uses.TrueForAll(use => WinnersAt(use).SequenceEqual([tasks.IndexOf(task)]));
+        if (isUsedAsLoser || !StartsWithRace(start))
         {
-            bool isAwaitedAgain = uses.Count > 0 && uses.TrueForAll(use => use is IAwaitOperation);
+            bool isAwaitedAgain = isUsedAsLoser && uses.TrueForAll(use => use is IAwaitOperation);
             return isAwaitedAgain || IsJobCall(start, "DelayAsync") ? $"() => {local.Name}" : null;
         }
 
@@ -169,16 +189,29 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
         }
     }
 
-    /// <summary>Returns whether only declarations lie between the start of a task and the race, so that it may start there.</summary>
+    /// <summary>
+    /// Returns whether only declarations lie between the start of a task and the race, so that it may start there.
+    /// </summary>
     private bool StartsWithRace(IOperation start) =>
         start.Statement().Parent == call.Statement().Parent
         && call.Statement() is not ILoopOperation
-        && start.StatementsAfter().TakeWhile(one => one != call.Statement()).All(one => one is IVariableDeclarationGroupOperation && !one.PartsInFunction().Any(part => part is IAwaitOperation));
+        && start
+            .StatementsAfter()
+            .TakeWhile(one => one != call.Statement())
+            .All(one =>
+                one is IVariableDeclarationGroupOperation && !one.PartsInFunction().Any(part => part is IAwaitOperation)
+            );
 
     /// <summary>Returns the indexes of the tasks that may have won where an operation runs.</summary>
     private IEnumerable<int> WinnersAt(IOperation use) =>
-        Enumerable.Range(0, tasks.Count).Where(winner => tests.All(test =>
-            test.Key.Parent is not IConditionalOperation choice || CanReach(use, choice, isTrue: (winner == test.Value.Index) == test.Value.IsEqual)));
+        Enumerable
+            .Range(0, tasks.Count)
+            .Where(winner =>
+                tests.All(test =>
+                    test.Key.Parent is not IConditionalOperation choice
+                    || CanReach(use, choice, isTrue: (winner == test.Value.Index) == test.Value.IsEqual)
+                )
+            );
 
     private static bool CanReach(IOperation use, IConditionalOperation choice, bool isTrue)
     {
@@ -188,7 +221,9 @@ internal sealed class RaceRewrite(FixSite site, IInvocationOperation call, List<
             return taken?.Contains(use) == true;
         }
 
-        bool leaves = taken?.Syntax is StatementSyntax block && !choice.SemanticModel!.AnalyzeControlFlow(block).EndPointIsReachable;
+        bool leaves =
+            taken?.Syntax is StatementSyntax block
+            && !choice.SemanticModel!.AnalyzeControlFlow(block).EndPointIsReachable;
         return !(leaves && use.EndsAfter(choice) && choice.Statement().Parent!.Contains(use));
     }
 }

@@ -58,7 +58,10 @@ public sealed class WorkflowFixes : CodeFixProvider
                 if (await CountErrorsAsync(changed, token).ConfigureAwait(false) <= errors)
                 {
                     offered.Add(fix.Title);
-                    context.RegisterCodeFix(CodeAction.Create(fix.Title, _ => Task.FromResult(changed), fix.Title), finding);
+                    context.RegisterCodeFix(
+                        CodeAction.Create(fix.Title, _ => Task.FromResult(changed), fix.Title),
+                        finding
+                    );
                 }
             }
         }
@@ -67,6 +70,8 @@ public sealed class WorkflowFixes : CodeFixProvider
     private static async Task<int> CountErrorsAsync(Document document, CancellationToken token)
     {
         SemanticModel? model = await document.GetSemanticModelAsync(token).ConfigureAwait(false);
-        return model!.GetDiagnostics(cancellationToken: token).Count(one => one.DefaultSeverity == DiagnosticSeverity.Error);
+        return model!
+            .GetDiagnostics(cancellationToken: token)
+            .Count(one => one.DefaultSeverity == DiagnosticSeverity.Error);
     }
 }

@@ -3,7 +3,9 @@ using NUnit.Framework;
 
 namespace Loom.Analyzers.Tests;
 
-/// <summary>Goal: each usual mistake in a workflow gets a warning, correct workflows get none, and each fix gives correct code.</summary>
+/// <summary>
+/// Goal: each usual mistake in a workflow gets a warning, correct workflows get none, and each fix gives correct code.
+/// </summary>
 internal sealed class WorkflowAnalyzerTests
 {
     [TestCase(1, """if (DateTime.UtcNow < order.Due) { await PayAsync(job); }""")]

@@ -44,53 +44,62 @@ internal sealed class Snippet(Document document)
         .AddMetadataReferences(
             ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
                 .Split(Path.PathSeparator)
+                .Where(IsNeeded)
                 .Select(path => MetadataReference.CreateFromFile(path))
         )
         .AddDocument("Shared.cs", Shared)
         .Project;
 
-    public static Snippet Of(string body, string handler = "IWorkflow<Order>", string parameters = "WorkflowContext job", string members = "", string otherFile = "") =>
+    private Task<ImmutableArray<Diagnostic>>? analysis;
+
+    public static Snippet Of(
+        string body,
+        string handler = "IWorkflow<Order>",
+        string parameters = "WorkflowContext job",
+        string members = "",
+        string otherFile = ""
+    ) =>
         new(
-            Empty.AddDocument("Other.cs", otherFile).Project.AddDocument(
-                "Checkout.cs",
-                $$"""
-                public class Checkout(IShop shop, IBank bank, Audit audit, HttpClient http, ILoomStore store, JobQueue jobs, ILogger<Checkout> log, TimeProvider time) : {{handler}}
-                {
-                    private static readonly SemaphoreSlim Gate = new(1);
-                    private static readonly TimeSpan Hour = TimeSpan.FromHours(1), Forever = Timeout.InfiniteTimeSpan;
-
-                    public async Task RunAsync(Order order, {{parameters}})
+            Empty
+                .AddDocument("Other.cs", otherFile)
+                .Project.AddDocument(
+                    "Checkout.cs",
+                    $$"""
+                    public class Checkout(IShop shop, IBank bank, Audit audit, HttpClient http, ILoomStore store, JobQueue jobs, ILogger<Checkout> log, TimeProvider time) : {{handler}}
                     {
-                        {{body.ReplaceLineEndings("\n        ")}}
+                        private static readonly SemaphoreSlim Gate = new(1);
+                        private static readonly TimeSpan Hour = TimeSpan.FromHours(1), Forever = Timeout.InfiniteTimeSpan;
+
+                        public async Task RunAsync(Order order, {{parameters}})
+                        {
+                            {{body.ReplaceLineEndings("\n        ")}}
+                        }
+
+                        {{members}}
+
+                        private Task<string> CallAsync(WorkflowContext job, CancellationToken ct) => http.GetStringAsync(job.IdempotencyKey + DateTime.UtcNow, ct);
+
+                        private Task<string> PayAsync(WorkflowContext job, string name = "pay") => job.StepAsync(name, ct => shop.DoAsync(name));
+
+                        private static string Stamp() => $"{DateTime.UtcNow}";
                     }
-
-                    {{members}}
-
-                    private Task<string> CallAsync(WorkflowContext job, CancellationToken ct) => http.GetStringAsync(job.IdempotencyKey + DateTime.UtcNow, ct);
-
-                    private Task<string> PayAsync(WorkflowContext job, string name = "pay") => job.StepAsync(name, ct => shop.DoAsync(name));
-
-                    private static string Stamp() => $"{DateTime.UtcNow}";
-                }
-                """
-            )
+                    """
+                )
         );
 
-    /// <summary>Returns the analyzer's findings in the order of their rules. Fails if the code does not compile.</summary>
-    public async Task<ImmutableArray<Diagnostic>> AnalyzeAsync()
-    {
-        Compilation compilation = (await document.Project.GetCompilationAsync())!;
-        ImmutableArray<Diagnostic> all = await compilation.WithAnalyzers([new WorkflowAnalyzer()]).GetAllDiagnosticsAsync();
-        ILookup<bool, Diagnostic> byIsOurs = all.ToLookup(one => one.Id.StartsWith("LOOMJOB", StringComparison.Ordinal));
-
-        // AD0001 reports an exception of the analyzer.
-        Assert.That(byIsOurs[false].Where(one => one.Severity == DiagnosticSeverity.Error || one.Id == "AD0001"), Is.Empty);
-        return [.. byIsOurs[true].OrderBy(one => one.Id, StringComparer.Ordinal).ThenBy(one => one.Location.SourceSpan)];
-    }
+    /// <summary>
+    /// Returns the analyzer's findings in the order of their rules. Fails if the code does not compile.
+    /// </summary>
+    public Task<ImmutableArray<Diagnostic>> AnalyzeAsync() => analysis ??= RunAnalyzerAsync();
 
     /// <summary>Returns the findings in short, such as "warning 3, error 12".</summary>
     public async Task<string> FindingsAsync() =>
-        string.Join(", ", (await AnalyzeAsync()).Select(one => $"{one.Severity.ToString().ToLowerInvariant()} {int.Parse(one.Id[^3..], CultureInfo.InvariantCulture)}"));
+        string.Join(
+            ", ",
+            (await AnalyzeAsync()).Select(one =>
+                $"{one.Severity.ToString().ToLowerInvariant()} {int.Parse(one.Id[^3..], CultureInfo.InvariantCulture)}"
+            )
+        );
 
     /// <summary>Returns the result of each fix that is offered for the first finding.</summary>
     public async Task<List<Snippet>> OffersAsync() => await OffersAsync((await AnalyzeAsync())[0]);
@@ -117,7 +126,29 @@ internal sealed class Snippet(Document document)
         return Assembly.Load(image.ToArray()).GetType("Checkout")!;
     }
 
-    public async Task<string> BodyAsync() => (await document.GetSyntaxRootAsync())!.DescendantNodes().OfType<BlockSyntax>().First().ToFullString();
+    public async Task<string> BodyAsync() =>
+        (await document.GetSyntaxRootAsync())!.DescendantNodes().OfType<BlockSyntax>().First().ToFullString();
+
+    private async Task<ImmutableArray<Diagnostic>> RunAnalyzerAsync()
+    {
+        Compilation compilation = (await document.Project.GetCompilationAsync())!;
+        ImmutableArray<Diagnostic> all = await compilation
+            .WithAnalyzers([new WorkflowAnalyzer()])
+            .GetAllDiagnosticsAsync();
+        ILookup<bool, Diagnostic> byIsOurs = all.ToLookup(one =>
+            one.Id.StartsWith("LOOMJOB", StringComparison.Ordinal)
+        );
+
+        // AD0001 reports an exception of the analyzer.
+        Assert.That(
+            byIsOurs[false].Where(one => one.Severity == DiagnosticSeverity.Error || one.Id == "AD0001"),
+            Is.Empty
+        );
+        return
+        [
+            .. byIsOurs[true].OrderBy(one => one.Id, StringComparer.Ordinal).ThenBy(one => one.Location.SourceSpan),
+        ];
+    }
 
     private async Task<List<Snippet>> OffersAsync(Diagnostic finding)
     {
@@ -126,10 +157,36 @@ internal sealed class Snippet(Document document)
         if (fixes.FixableDiagnosticIds.Contains(finding.Id))
         {
             Document file = document.Project.GetDocument(finding.Location.SourceTree)!;
-            await fixes.RegisterCodeFixesAsync(new CodeFixContext(file, finding, (offer, _) => offers.Add(offer), default));
+            await fixes.RegisterCodeFixesAsync(
+                new CodeFixContext(file, finding, (offer, _) => offers.Add(offer), default)
+            );
         }
 
-        ImmutableArray<CodeActionOperation>[] changes = await Task.WhenAll(offers.Select(offer => offer.GetOperationsAsync(default)));
-        return [.. changes.Select(one => new Snippet(one.OfType<ApplyChangesOperation>().Single().ChangedSolution.GetDocument(document.Id)!))];
+        ImmutableArray<CodeActionOperation>[] changes = await Task.WhenAll(
+            offers.Select(offer => offer.GetOperationsAsync(default))
+        );
+        return
+        [
+            .. changes.Select(one => new Snippet(
+                one.OfType<ApplyChangesOperation>().Single().ChangedSolution.GetDocument(document.Id)!
+            )),
+        ];
     }
+
+    // Each snippet binds its references anew, so it gets only those that it needs.
+    private static bool IsNeeded(string path) =>
+        Path.GetFileNameWithoutExtension(path)
+            is "System.Private.CoreLib"
+                or "System.Runtime"
+                or "System.Private.Uri"
+                or "System.Collections"
+                or "System.Collections.Concurrent"
+                or "System.Linq"
+                or "System.Net.Http"
+                or "System.Threading.Channels"
+                or "System.Threading.Tasks.Parallel"
+                or "Microsoft.Extensions.Logging.Abstractions"
+                or "Loom.Core"
+                or "Loom.Jobs"
+                or "Loom.Analyzers.Tests";
 }

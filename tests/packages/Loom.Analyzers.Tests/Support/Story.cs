@@ -33,7 +33,9 @@ internal sealed class Story(LoomTestStore test, Type workflow)
         }
     }
 
-    /// <summary>Checks that a snippet gets these findings, and that their fixes make it silent and the story true.</summary>
+    /// <summary>
+    /// Checks that a snippet gets these findings, and that their fixes make it silent and the story true.
+    /// </summary>
     public static async Task CheckFixAsync(Snippet wrong, string findings, string story)
     {
         Assert.That(await wrong.FindingsAsync(), Is.EqualTo(findings));
@@ -44,7 +46,8 @@ internal sealed class Story(LoomTestStore test, Type workflow)
     {
         string[] halves = story.Split(" => ");
         using CancellationTokenSource stop = new();
-        Task worker = jobs.RunWorkerAsync((job, _) => job.RunWorkflowAsync(RunAsync), stop.Token);
+        JobWorkerOptions options = new() { DoneRetention = TimeSpan.FromDays(1) };
+        Task worker = jobs.RunWorkerAsync((job, _) => job.RunWorkflowAsync(RunAsync), options, stop.Token);
         foreach (string[] words in halves[0].Split("; ").Select(one => one.Split(' ', 2)))
         {
             await PlayAsync(words[0], words[^1]);
@@ -58,7 +61,8 @@ internal sealed class Story(LoomTestStore test, Type workflow)
         Assert.That(
             $"{info.State}: {ActionsGroupedLike(halves[1])}".TrimEnd(),
             Is.EqualTo(halves[1]),
-            $"{story}\nkills: {test.KillsWorkerAfterEachStep}, error: {info.Error}\n{code}");
+            $"{story}\nkills: {test.KillsWorkerAfterEachStep}, error: {info.Error}\n{code}"
+        );
     }
 
     private async Task PlayAsync(string verb, string argument)
