@@ -80,7 +80,7 @@ internal static class StepsAtScale
             await jobs.EnqueueManyAsync(some, i => JobShapes.Options with { Id = $"{i}" }, token);
             await JobLoad.UntilAsync(
                 "the jobs to wait",
-                async () => await JobsNode.CountAsync(store, jobs.Keys.Parked.All) > some[^1],
+                async () => await JobsNode.CountAsync(store, jobs.Keys.Later.All) > some[^1],
                 token
             );
         }
@@ -105,6 +105,66 @@ internal static class StepsAtScale
         return Invariant(
             $"{count:N0} jobs that wait for a signal, on one member: {without - empty:0} MiB of heap in the store. The worker that began them holds {withFirst - without:0.0} MiB, and a new one adds {withSecond - without:0.0} MiB. With 16 senders, a job wakes {times[count / 2]:0} ms after the call of its signal in the median, and {times[^1]:0} ms at most."
         );
+    }
+
+    /// <summary>Senders in three datacenters signal one job, half of them in transactions.</summary>
+    public static async Task<string> SendersAsync(string root, int count, CancellationToken token)
+    {
+        const int Senders = 64;
+        Links links = new([RoundTrip, RoundTrip, RoundTrip]);
+        LoomStore[] stores = await LibraryReads.OpenStoresAsync(root, links, leases: false, [], token);
+        JobQueue jobs = new(stores[0], "q");
+        using CancellationTokenSource stop = new();
+        Task working = jobs.RunWorkerAsync((claim, _) => claim.RunWorkflowAsync(CollectAsync), stop.Token);
+        string id = (await JobShapes.EnqueueAsync(jobs)).Id;
+        int failed = 0;
+        int read = 0;
+
+        Stopwatch watch = Stopwatch.StartNew();
+        await Parallel.ForAsync(
+            0,
+            count,
+            new ParallelOptions { MaxDegreeOfParallelism = Senders, CancellationToken = token },
+            SendAsync
+        );
+        double sending = watch.Elapsed.TotalSeconds;
+        await JobLoad.UntilAsync("the last signal", () => Task.FromResult(read >= count - failed), token);
+        double reading = watch.Elapsed.TotalSeconds;
+
+        await stop.CancelAsync();
+        await working;
+        await Task.WhenAll(stores.Select(store => store.DisposeAsync().AsTask()));
+        return Invariant(
+            $"{count:N0} signals of {Senders} senders to one job, with {RoundTrip} ms between datacenters: {failed} failed. They were stored after {sending:0.0} s, and the job had read {read:N0} after {reading:0.0} s."
+        );
+
+        async Task CollectAsync(WorkflowContext job)
+        {
+            for (int number = 1; number <= count; number++)
+            {
+                await job.WaitForSignalAsync<Go>(TimeSpan.FromDays(1));
+                read = number;
+            }
+        }
+
+        async ValueTask SendAsync(int number, CancellationToken ct)
+        {
+            LoomStore store = stores[number % stores.Length];
+            JobQueue own = new(store, "q");
+            Go signal = new(Stopwatch.GetTimestamp());
+            try
+            {
+                await (
+                    number % 2 == 0
+                        ? own.SignalAsync(id, signal, ct)
+                        : store.CommitAsync(t => own.Signal(t, id, signal), ct)
+                );
+            }
+            catch (LoomException)
+            {
+                Interlocked.Increment(ref failed);
+            }
+        }
     }
 
     private sealed record Go(long SentAt);

@@ -36,7 +36,8 @@ internal sealed class JobKeys
         Live = new(root + "/live/");
         Ready = new(root + "/live/job/");
         Running = new(root + "/live/claim/") { State = JobState.Running };
-        Parked = new(root + "/parked/");
+        Parked = new(root + "/live/parked/") { State = JobState.Parked };
+        Later = new(root + "/later/");
         Done = new(root + "/done/") { State = JobState.Done };
         Dead = new(root + "/dead/") { State = JobState.Dead };
         Cancelled = new(root + "/cancelled/") { State = JobState.Cancelled };
@@ -61,10 +62,18 @@ internal sealed class JobKeys
 
     /// <summary>
     /// The key prefix of the jobs that wait for a later time, a signal or a child. Workers do not watch it, so these
-    /// jobs cost them nothing. It has nothing to do with <see cref="JobInfo.IsParked"/>, which means that a workflow
-    /// has a bug.
+    /// jobs cost them nothing.
+    /// </summary>
+    public Family Later { get; }
+
+    /// <summary>
+    /// The key prefix of the jobs that their last worker could not run. Workers treat them as ready, so that each new
+    /// process tries them once (rule J14).
     /// </summary>
     public Family Parked { get; }
+
+    /// <summary>The key prefix that has a mark for each dead job that awaits an undo, so that they can be counted.</summary>
+    public Family AwaitsUndo => field ??= new(root + "/awaits-undo/");
 
     public Family Done { get; }
 
@@ -86,7 +95,7 @@ internal sealed class JobKeys
 
     /// <summary>
     /// The key prefix of the wake keys, which tell the workers to check a job now (rule J6). A key is the job's id, a
-    /// tab, and the name of the child that has ended, if that is the reason.
+    /// tab, and the reason: the name of a child that has ended, <c>/:signal</c>, or nothing.
     /// </summary>
     public Family Wake => field ??= new(root + "/live/wake/");
 
@@ -97,7 +106,7 @@ internal sealed class JobKeys
     public Family Worker => field ??= new(root + "/live/worker/");
 
     /// <summary>
-    /// The key prefix that has a mark for each order key whose first job waits in <see cref="Parked"/>. Workers do not
+    /// The key prefix that has a mark for each order key whose first job waits in <see cref="Later"/>. Workers do not
     /// see that job, and would otherwise start the second one (rule J7).
     /// </summary>
     public Family Order => field ??= new(root + "/live/order/");
@@ -145,7 +154,7 @@ internal sealed class JobKeys
     public static void CheckId(string id, string parameter)
     {
         ArgumentNullException.ThrowIfNull(id, parameter);
-        if (id.Length is 0 or > MaxIdLength || id.Any(char.IsControl))
+        if (!IsId(id))
         {
             throw new ArgumentException(
                 $"An id, a key or the name of a step must have 1 to {MaxIdLength} characters, and no control character. Nothing was written.",
@@ -168,6 +177,8 @@ internal sealed class JobKeys
         }
     }
 
+    public static bool IsId(string id) => id.Length is > 0 and <= MaxIdLength && !id.Any(char.IsControl);
+
     public static bool IsName(string name) =>
         name.Length is > 0 and <= MaxNameLength && !name.Any(c => c == '/' || char.IsControl(c));
 
@@ -177,14 +188,26 @@ internal sealed class JobKeys
     /// </summary>
     public Family[] FoldersOf(string id) =>
         ParentOf(id) is null
-            ? [Ready, Running, Parked, Done, Dead, Cancelled]
-            : [Ready, Running, Parked, Done, FailedChild];
+            ? [Ready, Running, Later, Parked, Done, Dead, Cancelled]
+            : [Ready, Running, Later, Parked, Done, FailedChild];
+
+    /// <summary>Returns the key prefix of the job that a watched key stands for, or null if it is no job's record.</summary>
+    public Family? LiveFolderOf(ReadOnlyMemory<byte> key) =>
+        key switch
+        {
+            _ when Ready.Has(key) => Ready,
+            _ when Running.Has(key) => Running,
+            _ when Parked.Has(key) => Parked,
+            _ => null,
+        };
 
     /// <summary>
     /// Returns the key prefixes of the jobs in a state, or in any state if it is null. Failed children are left out.
     /// </summary>
     public Family[] FoldersOf(JobState? state) =>
-        Array.FindAll([Ready, Running, Parked, Done, Dead, Cancelled], one => state is null || one.State == state);
+        Array.FindAll([Ready, Running, Later, Parked, Done, Dead, Cancelled], one =>
+            state is null || one.State == state
+        );
 
     /// <summary>
     /// Returns the key prefix under which a job keeps a large payload, its progress, its journal of steps and its
@@ -223,10 +246,22 @@ internal sealed class JobKeys
     public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
 
     /// <summary>
-    /// Returns the key prefix of the ids of one group of a job's consecutive signals. These ids let the job ignore a
-    /// signal that is sent twice.
+    /// Returns the key prefix of the signals that a job has read. Each start of the job has a
+    /// <see cref="Family.Part"/>, so that a retry from the top can read them again.
     /// </summary>
-    public Family SignalIdsOf(JobRecord job, long group) => new(DataOf(job).Text($"signal-ids/{group:x}/"));
+    public Family TakenSignalsOf(JobRecord job) => new(DataOf(job).Text("taken-signals/"));
+
+    /// <summary>
+    /// Returns the key prefix of the ids of a job's last signals, with a <see cref="Family.Part"/> for each group of
+    /// them. These ids let the job ignore a signal that is sent twice.
+    /// </summary>
+    public Family SignalIdsOf(JobRecord job) => new(DataOf(job).Text("signal-ids/"));
+
+    /// <summary>
+    /// Returns the key that exists while senders may append signals to a job. They depend on this key and not on the
+    /// job's record, which changes with each claim (rule J11).
+    /// </summary>
+    public byte[] MailboxKeyOf(JobRecord job) => DataOf(job)["mailbox"];
 
     /// <summary>
     /// Returns the key that exists while a job is being stopped. The claim of each descendant checks that this key is
@@ -234,14 +269,19 @@ internal sealed class JobKeys
     /// </summary>
     public string StopKeyOf(JobRecord job) => DataOf(job).Text("stopped");
 
-    public static byte[] SignalKey(Family signals, long number) => signals[$"{number:x16}"];
-
     /// <summary>Returns conditions that hold while no job with this id is waiting or running.</summary>
     public Compare[] IsNotOpen(string id) =>
-        [Conditions.Missing(Ready[id]), Conditions.Missing(Running[id]), Conditions.Missing(Parked[id])];
+        [
+            Conditions.Missing(Ready[id]),
+            Conditions.Missing(Running[id]),
+            Conditions.Missing(Later[id]),
+            Conditions.Missing(Parked[id]),
+        ];
 
     /// <summary>Returns the key prefix of a job's journal, which records its steps, waits and children.</summary>
     public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
+
+    public static Family StepsOfParent(JobRecord child) => new(child.ParentData + "steps/");
 
     public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];
 
@@ -312,6 +352,12 @@ internal sealed class JobKeys
                 : null;
 
         public string Text(string id) => text + id;
+
+        /// <summary>Returns a numbered folder within this one. Such folders sort by their numbers.</summary>
+        public Family Part(long number) => new($"{text}{number:x16}/");
+
+        /// <summary>Returns the range of the numbered folders that come before this number.</summary>
+        public KeyRange PartsBefore(long number) => new(prefix, Part(number).prefix);
 
         public DeleteOperation Delete(string id) => new(KeyRange.Single(this[id]));
 
