@@ -4,7 +4,7 @@ namespace Loom.Jobs;
 
 /// <summary>Checks the fields with which a stored job names its parent, before anything is written there (rule J15).</summary>
 /// <remarks>
-/// Whoever may enqueue can write any record into that queue, while an embedded worker has all rights. A child's data
+/// A user who may enqueue can write any record into that queue, while an embedded worker has all rights. A child's data
 /// lies within that of its parent, so a forged parent would let that producer write where it has no permission.
 /// </remarks>
 internal static partial class ParentLink

@@ -271,6 +271,9 @@ public sealed class StopTests
             await queue.Step(job, "network");
             await job.CallChildAsync("a", 1, Of("child"));
         };
+
+        // Without the pause, the clean-up would fail after five minutes.
+        await queue.Test.Store.Jobs("without workers").PauseAsync();
         await queue.BeginAsync();
         await queue.Jobs.CancelAsync(Id);
         Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Waiting));

@@ -63,7 +63,7 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     public string ChildId(string name) => held.Id + JobKeys.ChildSeparator + name;
 
     /// <summary>
-    /// Throws if a recorded child is in another queue, and the workflow's code does not call that kind there. Whoever may
+    /// Throws if a recorded child is in another queue, and the workflow's code does not call that kind there. A user who may
     /// enqueue here could have forged the entry, so it alone is no reason to enqueue elsewhere (rule J15).
     /// </summary>
     public void RequireCalled(StepRecord child, StepCall? call)
