@@ -42,7 +42,7 @@ internal sealed class NewerClientTests : IDisposable
         Assert.That(await server.Store.GetAsync(Steps.Bytes(key)), Is.Not.Null);
     }
 
-    [TestCase("flag of a put", "[1,[16,KEY,'v',0]]")]
+    [TestCase("flag of a put", "[1,[32,KEY,'v',0]]")]
     [TestCase("field of a put", "[1,[0,KEY,'v',0,'',1]]")]
     [TestCase("flag of a delete", "[2,[2,KEY,'']]")]
     [TestCase("operation", "[4,[[],[PUT,[9,null]],[]]]")]

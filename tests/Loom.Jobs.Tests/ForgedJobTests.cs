@@ -1,6 +1,5 @@
 using Loom.Jobs.Tests.Steps;
 using Loom.TestNodes;
-using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
