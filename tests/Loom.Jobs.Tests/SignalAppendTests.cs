@@ -114,7 +114,7 @@ public sealed class SignalAppendTests
     public async Task A_slow_sender_does_not_exceed_the_bound_on_unread_signals()
     {
         await using StepQueue queue = new();
-        await Parallel.ForAsync(1, SignalRecord.MaxUnread, async (i, _) => await SendAsync(queue, "start", i));
+        await Parallel.ForAsync(1, SignalRecord.MaxUnread(0), async (i, _) => await SendAsync(queue, "start", i));
 
         LoomException? refusal = await Assert.CatchAsync<LoomException>(() =>
             SendSlowlyAsync(queue, 0, () => SendAsync(queue, "call", 0))

@@ -282,7 +282,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.SignalRefused,
             "signal refused",
-            "The job is unknown, has ended or is being undone, or it has 1,000 unread signals. Nothing was applied.",
+            "The job is unknown, has ended or is being undone, or it has too many unread signals. Nothing was applied.",
             "Check the id and the queue. JobQueue.SignalOrEnqueueAsync starts a job that is not there."
         ),
         new(

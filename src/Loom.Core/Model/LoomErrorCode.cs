@@ -232,7 +232,7 @@ public enum LoomErrorCode
     JobAlreadyExists = 1095,
 
     /// <summary>
-    /// The job is unknown, has ended or is being undone, or it has 1,000 unread signals. Nothing was applied.
+    /// The job is unknown, has ended or is being undone, or it has too many unread signals. Nothing was applied.
     /// </summary>
     SignalRefused = 1096,
 

@@ -10,4 +10,8 @@ namespace Loom.Jobs;
 /// workflow may also throw it, to cancel its own job.
 /// </remarks>
 /// <param name="message">Why the job stops.</param>
-public sealed class JobCanceledException(string message) : OperationCanceledException(message);
+public sealed class JobCanceledException(string message) : OperationCanceledException(message)
+{
+    /// <summary>Whether Loom has thrown this into a stopped branch, and not the workflow itself.</summary>
+    internal bool IsOfStoppedBranch { get; init; }
+}

@@ -87,6 +87,12 @@ internal sealed partial record JobRecord
     public int Revival { get; set; }
 
     /// <summary>
+    /// The value of <see cref="Round"/> after the last retry of the ended job. A skip and a cancel do not count, because
+    /// they must not repeat a failed clean-up that a person may have done by hand.
+    /// </summary>
+    public int RetryRound { get; set; }
+
+    /// <summary>
     /// The value of <see cref="Round"/>, which counts the job's retries, when a caller last skipped a failed undo. An
     /// undo that failed with a lower value counts as done.
     /// </summary>
@@ -341,6 +347,7 @@ internal sealed partial record JobRecord
         job.Unread = fields.Of(job.Unread);
         job.HasMailbox = fields.Of(job.HasMailbox);
         job.Version = fields.Of(job.Version);
+        job.RetryRound = fields.Of(job.RetryRound);
         job.MinVersion = fields.Of(job.MinVersion);
         job.ClaimedAt = fields.Of(job.ClaimedAt);
         job.Termination = (JobTermination)fields.Of((int)job.Termination);

@@ -25,7 +25,7 @@ public sealed partial class JobQueue
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
-    /// SignalRefused, if the job is unknown, has ended, is being undone, or has 1,000 unread signals. Nothing was
+    /// SignalRefused, if the job is unknown, has ended, is being undone, or has too many unread signals. Nothing was
     /// applied.
     /// </exception>
     public Task SignalAsync<T>(
@@ -51,7 +51,7 @@ public sealed partial class JobQueue
     /// <param name="signalId">Makes the call safe to repeat: the job ignores a second signal with this id.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
-    /// SignalRefused, if the job is of another kind, is dead, is being undone, or has 1,000 unread signals. Nothing was
+    /// SignalRefused, if the job is of another kind, is dead, is being undone, or has too many unread signals. Nothing was
     /// applied.
     /// </exception>
     public Task SignalOrEnqueueAsync<TJob, T>(
@@ -195,7 +195,7 @@ public sealed partial class JobQueue
             return null;
         }
 
-        SignalAppend append = new(Keys, job.Record, sending.SignalId);
+        SignalAppend append = new(Keys, job.Record, sending.SignalId, sending.MaxUnread);
         await append.ReadAsync(read).ConfigureAwait(false);
         return append;
     }
@@ -259,7 +259,7 @@ public sealed partial class JobQueue
     private List<Operation> StartOf(Sending sending, StoredJob? ended)
     {
         NewJob job = sending.Start! with { Record = sending.Start.Record.WithMailbox() };
-        SignalAppend append = new(Keys, job.Record, sending.SignalId);
+        SignalAppend append = new(Keys, job.Record, sending.SignalId, sending.MaxUnread);
         return [.. ReplaceOf(job, ended)!, .. append.Writes(RecordOf(sending))];
     }
 
@@ -308,13 +308,15 @@ public sealed partial class JobQueue
             return $"The job is of the kind '{job.Kind}'. Use another id";
         }
 
-        return unread >= SignalRecord.MaxUnread
-            ? $"The job has {SignalRecord.MaxUnread} unread signals. Try again when its workflow has read some"
+        return unread >= sending.MaxUnread
+            ? $"The job has {unread} unread signals, and no room for another of this size. Try again when its workflow has read some"
             : null;
     }
 
     private sealed record Sending(string JobId, string Kind, ReadOnlyMemory<byte> Value, string? SignalId)
     {
+        public int MaxUnread => SignalRecord.MaxUnread(Value.Length + (Start?.Payload.Length ?? 0));
+
         /// <summary>
         /// The job to enqueue if no job exists that can take the signal. It is null if the signal must be refused in
         /// that case.

@@ -131,7 +131,12 @@ public sealed partial class WorkflowContext
             return name;
         }
 
-        uses[name] = uses.GetValueOrDefault(name) + 1;
+        // A wait must not take the number of a dropped one, or it would get that one's old signal.
+        do
+        {
+            uses[name] = uses.GetValueOrDefault(name) + 1;
+        } while (replay.IsDropped($"{name}#{uses[name]}"));
+
         return $"{name}#{uses[name]}";
     }
 }

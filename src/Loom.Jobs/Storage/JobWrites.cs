@@ -148,7 +148,10 @@ internal static class JobWrites
     /// because their results no longer hold (rule J13).
     /// </summary>
     public static JobRecord Revive(JobRecord job, DateTimeOffset now) =>
-        job is { IsUndone: true, EndsAs: null } ? job.Revived(now).Restarted() : job.Revived(now);
+        (job is { IsUndone: true, EndsAs: null } ? job.Revived(now).Restarted() : job.Revived(now)) with
+        {
+            RetryRound = job.Round + 1,
+        };
 
     /// <summary>
     /// Returns the deletes of a job's journal, children and progress if the change restarts the job, and otherwise

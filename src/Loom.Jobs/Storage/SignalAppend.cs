@@ -7,7 +7,7 @@ namespace Loom.Jobs;
 /// The conditions are bounds, and not "unchanged": the mailbox is open, has room, and does not know the signal's id. So
 /// they still hold after other senders have appended, and after a worker has claimed or suspended the job.
 /// </remarks>
-internal sealed class SignalAppend(JobKeys keys, JobRecord job, string? signalId)
+internal sealed class SignalAppend(JobKeys keys, JobRecord job, string? signalId, int maxUnread)
 {
     /// <summary>The ids of signals are stored and deleted in groups, each for this many writes.</summary>
     private const int IdsInGroup = 1000;
@@ -65,7 +65,7 @@ internal sealed class SignalAppend(JobKeys keys, JobRecord job, string? signalId
         List<Compare> guards =
         [
             Exists(keys.MailboxKeyOf(job)),
-            new(Signals.All, CompareTarget.Count, CompareOperator.Less, SignalRecord.MaxUnread - pending),
+            new(Signals.All, CompareTarget.Count, CompareOperator.Less, maxUnread - pending),
             .. IdKeys.Select(key => Missing(key)),
         ];
         if (signalId is not null)

@@ -8,9 +8,6 @@ namespace Loom.Jobs;
 /// </summary>
 internal sealed record SignalRecord
 {
-    /// <summary>The maximum number of unread signals of one job. Further signals are refused.</summary>
-    public const int MaxUnread = 1000;
-
     /// <summary>The start of the <see cref="Name"/> of each signal that <see cref="Starts"/> its job.</summary>
     public const string StartingPrefix = "start-";
 
@@ -40,6 +37,12 @@ internal sealed record SignalRecord
     /// The payload with which the signal would have started the job. It is empty unless <see cref="Starts"/> is true.
     /// </summary>
     public ReadOnlyMemory<byte> Payload { get; set; }
+
+    /// <summary>
+    /// Returns at how many unread signals a job refuses one of this size. A worker holds them all in memory, and with
+    /// this limit no mix of sizes takes more than about 50 MiB.
+    /// </summary>
+    public static int MaxUnread(int bytes) => Math.Clamp((8 << 20) / Math.Max(bytes, 1), 1, 1000);
 
     /// <summary>Deserializes a stored signal.</summary>
     /// <exception cref="LoomException">Corruption: the value cannot be read.</exception>

@@ -102,6 +102,9 @@ internal sealed record StepRecord
     /// </summary>
     public ReadOnlyMemory<byte> Child { get; set; }
 
+    /// <summary>For a child whose own undo has failed, the state in which it ends after that undo.</summary>
+    public JobState? ChildEndsAs { get; set; }
+
     public int ChildRound { get; set; }
 
     public bool ChildHasSteps { get; set; }
@@ -119,7 +122,8 @@ internal sealed record StepRecord
     public long CalledAt { get; set; }
 
     /// <summary>
-    /// Whether this child has ended because an ancestor was stopped. That does not count as a failure of the child.
+    /// Whether this child has ended because an ancestor was stopped, or because its clean-up awaits a person. The
+    /// parent's workflow receives neither as a failure.
     /// </summary>
     public bool IsCancelled { get; set; }
 
@@ -216,6 +220,9 @@ internal sealed record StepRecord
         JobRecord.Read(Child) with
         {
             Round = ChildRound,
+            EndsAs = null,
+            UndoError = null,
+            SkipsUndoBefore = 0,
             HasSteps = ChildHasSteps,
             HasProgress = true,
         };
@@ -230,7 +237,7 @@ internal sealed record StepRecord
             outcome.State == JobState.Done ? null : outcome.UndoError ?? outcome.Error ?? "It was cancelled.";
         JobUndoState undo = outcome switch
         {
-            { EndsAs: not null } => JobUndoState.Failed,
+            { EndsAs: not null } or { UndoError: not null } => JobUndoState.Failed,
             { HasUndo: true } => JobUndoState.Possible,
             _ when outcome.IsUndone || State != JobState.Waiting => JobUndoState.Done,
             _ => JobUndoState.None,
@@ -255,7 +262,8 @@ internal sealed record StepRecord
                 Error = error,
                 Causes = error is null ? null : outcome.Causes,
                 Result = outcome.Result,
-                IsCancelled = error is not null && outcome.IsStoppedByParent,
+                IsCancelled = error is not null && (outcome.IsStoppedByParent || HoldsParent(outcome)),
+                ChildEndsAs = outcome.EndsAs,
             };
     }
 
@@ -301,7 +309,7 @@ internal sealed record StepRecord
     private JobState StateIn(JobRecord job) =>
         State switch
         {
-            JobState.Dead when IsCancelled => JobState.Cancelled,
+            JobState.Dead when IsCancelled && Undo != JobUndoState.Failed => JobState.Cancelled,
             JobState.Cancelled when Kind == JobStepKind.Condition => JobState.Done,
             JobState.Waiting when IsBookkeeping => JobState.Dead,
             not JobState.Waiting => State,
@@ -310,6 +318,13 @@ internal sealed record StepRecord
                     && this is { Kind: JobStepKind.Step, DueAt: null } => JobState.Running,
             _ => State,
         };
+
+    /// <summary>
+    /// Returns whether a child has died of a failed clean-up, or belongs to a clean-up and has died of a failed undo. Its
+    /// parent then waits for a person as it would for a clean-up of its own.
+    /// </summary>
+    private static bool HoldsParent(JobRecord child) =>
+        child.UndoError is not null && (child.EndsAs is null || child.StopKeys is null);
 
     private static void Layout(ref Fields fields, StepRecord step)
     {
@@ -342,6 +357,7 @@ internal sealed record StepRecord
         step.After = new(fields.Of(step.After.Revision), fields.Of(step.After.Sequence));
         step.Input = fields.Of(step.Input);
         step.HasInput = fields.Of(step.HasInput);
+        step.ChildEndsAs = fields.Of((int)(step.ChildEndsAs ?? 0)) is not 0 and var end ? (JobState)end : null;
         step.IsLost = fields.Of(step.IsLost);
         step.VersionAnswers = fields.Of(step.VersionAnswers);
     }

@@ -225,4 +225,126 @@ public sealed class CleanUpTests
 
         await queue.ExpectAsync(JobState.Done, "handled");
     }
+
+    [Test]
+    public async Task Only_a_retry_repeats_a_failed_clean_up()
+    {
+        await using StepQueue queue = new();
+        queue.Broken.Add("a");
+        queue.Broken.Add("b");
+        queue["main"] = async job =>
+        {
+            await Task.WhenAll(queue.CleanUp(job, "a"), queue.CleanUp(job, "b"));
+        };
+        await queue.BeginAsync();
+
+        queue.Broken.Clear();
+        await queue.Jobs.SkipFailedUndoAsync(Id);
+        await queue.ExpectAsync(JobState.Dead, "");
+        await queue.Jobs.CancelAsync(Id);
+        await queue.ExpectAsync(JobState.Dead, "");
+        await queue.Jobs.RetryAsync(Id);
+        await queue.ExpectAsync(JobState.Cancelled, "b");
+    }
+
+    [Test]
+    public async Task The_failed_clean_up_of_a_child_holds_its_parent([Values] bool skips)
+    {
+        await using StepQueue queue = new();
+        queue.Broken.Add("release");
+        queue["child"] = async job =>
+        {
+            await queue.CleanUp(job, "release");
+            await queue.Step(job, "last");
+        };
+        queue["main"] = async job =>
+        {
+            await queue.Step(job, "first");
+            try
+            {
+                await job.CallChildAsync("c", 1, Of("child"));
+            }
+            catch (StepFailedException)
+            {
+                await queue.Step(job, "caught");
+            }
+        };
+        await queue.BeginAsync();
+
+        await queue.ExpectAsync(JobState.Dead, "first", FromHours(1000));
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("release is broken"));
+
+        queue.Broken.Clear();
+        Assert.That(await (skips ? queue.Jobs.SkipFailedUndoAsync(Id) : queue.Jobs.RetryAsync(Id)));
+        await queue.ExpectAsync(JobState.Done, skips ? "first, last" : "first, release, last");
+    }
+
+    [Test]
+    public async Task A_clean_up_whose_child_has_a_failed_undo_can_be_finished([Values] bool skips)
+    {
+        await using StepQueue queue = new();
+        queue.Broken.Add("undo a");
+        queue.Broken.Add("b");
+        queue["child"] = async job =>
+        {
+            await queue.Fragile(job, "a", hasUndo: true);
+            await queue.Fragile(job, "b");
+        };
+        queue["main"] = async job =>
+        {
+            await job.CleanUpAsync("c", () => job.CallChildAsync("c", 1, Of("child")));
+        };
+        await queue.BeginAsync();
+
+        await queue.ExpectAsync(JobState.Dead, "a");
+
+        queue.Broken.Clear();
+        Assert.That(await (skips ? queue.Jobs.SkipFailedUndoAsync(Id) : queue.Jobs.RetryAsync(Id)));
+        await queue.ExpectAsync(JobState.Dead, skips ? "a" : "a, undo a");
+
+        Assert.That(await (skips ? queue.Jobs.SkipFailedUndoAsync(Id) : queue.Jobs.RetryAsync(Id)));
+        await queue.ExpectAsync(JobState.Done, skips ? "a" : "a, undo a, a, b");
+    }
+
+    [Test]
+    public async Task The_retry_of_a_clean_up_that_throws_does_not_repeat_the_step_before_it()
+    {
+        await using StepQueue queue = new();
+        queue.Broken.Add("deposit");
+        queue["main"] = async job =>
+        {
+            try
+            {
+                await queue.Fragile(job, "deposit");
+            }
+            finally
+            {
+                await job.CleanUpAsync("c", () => throw new JobFailedException("No."));
+            }
+        };
+        await queue.BeginAsync();
+
+        queue.Broken.Clear();
+        await queue.Jobs.RetryAsync(Id);
+
+        await queue.ExpectAsync(JobState.Dead, "");
+    }
+
+    [Test]
+    public async Task A_failed_clean_up_lets_another_one_finish()
+    {
+        await using StepQueue queue = new();
+        queue.Broken.Add("a");
+        queue["main"] = async job =>
+        {
+            await Task.WhenAll(queue.CleanUp(job, "a"), job.CleanUpAsync("b", async () =>
+                {
+                    await job.DelayAsync("pause", FromHours(1));
+                    await queue.Fragile(job, "b");
+                }));
+        };
+        await queue.BeginAsync();
+
+        await queue.ExpectAsync(JobState.Dead, "b", FromHours(1));
+    }
 }

@@ -156,4 +156,48 @@ public sealed class HandlerTests
         await queue.ExpectAsync(JobState.Parked, "");
         Assert.That((await queue.InfoAsync()).Error, Does.Contain(error));
     }
+
+    [Test]
+    public async Task A_retry_waits_again_for_a_condition_that_has_timed_out()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            bool isApproved = false;
+            job.OnSignal<Approval>(_ => isApproved = true);
+            if (!await job.WaitUntilAsync("approved", () => isApproved, FromHours(1)))
+            {
+                throw new JobFailedException("Too late.");
+            }
+        };
+        await queue.BeginAsync();
+
+        await queue.ExpectAsync(JobState.Dead, "", FromHours(2));
+        await queue.Jobs.RetryAsync(Id);
+        await queue.ExpectAsync(JobState.Waiting, "");
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+        await queue.ExpectAsync(JobState.Done, "");
+    }
+
+    [Test]
+    public async Task Few_large_signals_fill_a_mailbox()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            await job.DelayAsync("pause", FromHours(1));
+        };
+        await queue.BeginAsync();
+
+        Approval large = new(new string('x', 1_000_000));
+        for (int i = 0; i < 8; i++)
+        {
+            await queue.Jobs.SignalAsync(Id, large);
+        }
+
+        Task ninth = queue.Jobs.SignalAsync(Id, large);
+        await ninth.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Assert.That((ninth.Exception?.InnerException as LoomException)?.Code, Is.EqualTo(LoomErrorCode.SignalRefused));
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+    }
 }

@@ -137,7 +137,7 @@ public sealed class InputTests
                     await JobTesting.CancelledAsync(token);
                     token.ThrowIfCancellationRequested();
                 },
-                options: new() { MaxAttempts = 1 }
+                new StepOptions { MaxAttempts = 1 }
             );
         };
         Worker first = queue.Start();
@@ -149,5 +149,45 @@ public sealed class InputTests
 
         await queue.ExpectAsync(JobState.Dead, "wire", FromHours(1));
         Assert.That((await queue.RunAsync()).Error, Does.Contain("may or may not"));
+    }
+
+    [Test]
+    public async Task The_signal_of_a_dropped_wait_does_not_end_the_next_one()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            if (queue.Version == 1)
+            {
+                await job.WaitForSignalAsync<Approval>(FromDays(99));
+            }
+            else
+            {
+                job.DropStep("approve#1");
+            }
+
+            await job.DelayAsync("pause", FromHours(1));
+            await job.WaitForSignalAsync<Approval>(FromDays(99));
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+        await queue.RunAsync();
+        queue.Version = 2;
+
+        await queue.ExpectAsync(JobState.Waiting, "", FromHours(1));
+    }
+
+    [Test]
+    public async Task A_step_whose_input_cannot_be_stored_does_not_run()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            await job.StepAsync("a", new byte[2 << 20], (_, _) => queue.Note("a"));
+        };
+        await queue.BeginAsync();
+
+        await queue.ExpectAsync(JobState.Parked, "");
     }
 }

@@ -184,7 +184,7 @@ public sealed class SignalTests
             await job.DelayAsync("pause", FromDays(1));
         });
         await queue.EnqueueAsync();
-        for (int i = 0; i < SignalRecord.MaxUnread; i++)
+        for (int i = 0; i < SignalRecord.MaxUnread(0); i++)
         {
             await queue.Jobs.SignalAsync(Id, new Purchase(i));
         }

@@ -41,7 +41,7 @@ internal sealed class Branch(Branch? parent, bool isCleanUp = false)
     public bool HasReceivedCancel { get; set; }
 
     /// <summary>
-    /// The position, in the order of the workflow's results, at which a clean-up or a race has returned to this branch
+    /// The position, in the order of the workflow's results, at which a step, a clean-up or a race has returned to this branch
     /// although the branch was stopped meanwhile. The code that continues there cannot know of the stop yet.
     /// </summary>
     public StepOrder? ResumedAt { get; set; }
@@ -53,6 +53,8 @@ internal sealed class Branch(Branch? parent, bool isCleanUp = false)
     public List<StepCall> Calls { get; } = [];
 
     private Branch? StoppedWith => isCleanUp ? null : parent;
+
+    public JobCanceledException NewCancel() => new(StopReason!) { IsOfStoppedBranch = true };
 
     public void Add(StepCall call)
     {

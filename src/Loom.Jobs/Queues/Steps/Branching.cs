@@ -9,7 +9,8 @@ namespace Loom.Jobs;
 /// <list type="number">
 /// <item>Their open calls are withdrawn, so no wait takes a signal and no step is retried.</item>
 /// <item>Their running steps and children end. Otherwise a refund could overtake its payment.</item>
-/// <item>The withdrawn calls throw the cancel, and the branches run their clean-ups.</item>
+/// <item>A step or a child that has still succeeded returns its result. The other calls throw the cancel, and the
+/// branches run their clean-ups.</item>
 /// <item>For a race, their steps and children are undone.</item>
 /// </list>
 /// <para>The second and the fourth stage take time, so each is a call with an entry in the journal, for which
@@ -18,6 +19,18 @@ namespace Loom.Jobs;
 internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
 {
     private static readonly AsyncLocal<(Branching Owner, Branch Branch)?> Entered = new();
+
+    private readonly HashSet<Branch> unfinished = [];
+
+    /// <summary>
+    /// A step or a child of a stopped branch whose function still awaits a task from outside, or null if there is none.
+    /// The <c>finally</c> blocks of that branch have not run.
+    /// </summary>
+    public StepCall? LeftBehind =>
+        unfinished
+            .Where(branch => branch.StopReason is not null)
+            .SelectMany(branch => branch.Calls)
+            .FirstOrDefault(call => call.HasEffects);
 
     /// <summary>The branch of the workflow's own method.</summary>
     public Branch Root { get; } = new(null);
@@ -97,13 +110,15 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
     public async Task CleanUpAsync(string name, Func<Task> function)
     {
         using Nesting nesting = new(replay, scheduler, Current);
-        if (await RunInAsync(new Branch(nesting.Caller, isCleanUp: true), function).ConfigureAwait(true) is { } failure)
+        Branch branch = new(nesting.Caller, isCleanUp: true);
+        if (await RunInAsync(branch, function).ConfigureAwait(true) is { } failure)
         {
             StepCall failed = new(JobStepKind.CleanUp, name)
             {
                 Problem =
                     $"The clean-up '{name}' has failed. A retry repeats its failed step. If you clean up by hand, skip it. {failure.Message}",
-                FailedEntry = replay.EntryOf(failure),
+                FailedEntry =
+                    replay.EntryOf(failure) is { } entry && branch.Calls.Contains(replay.Find(entry)!) ? entry : null,
             };
             await replay.AddAsync<NoResult?>(failed).ConfigureAwait(true);
         }
@@ -137,6 +152,7 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
     private async Task<Exception?> RunInAsync(Branch branch, Func<Task> function)
     {
         Entered.Value = (this, branch);
+        unfinished.Add(branch);
         try
         {
             await function().ConfigureAwait(true);
@@ -147,6 +163,10 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
         {
             replay.StopIfBug(exception, branch);
             return exception;
+        }
+        finally
+        {
+            unfinished.Remove(branch);
         }
     }
 
@@ -160,12 +180,12 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
         await scheduler
             .WhenIdleAnd(() => caller.StopReason is null ? isDecided() : caller.IsDrained)
             .ConfigureAwait(true);
-        if (caller.StopReason is { } reason)
+        if (caller.StopReason is not null)
         {
             await CleanUpsAsync(branches).ConfigureAwait(true);
             caller.HasReceivedCancel = true;
             nesting.ThrowsCancel = true;
-            throw new JobCanceledException(reason);
+            throw caller.NewCancel();
         }
     }
 
@@ -176,7 +196,7 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
         open.ForEach(replay.Open.Withdraw);
         await AwaitWorkAsync(JobStepKind.Stop, name, [.. open]).ConfigureAwait(true);
         branches.ForEach(branch => branch.IsDrained = true);
-        open.ForEach(ThrowCancel);
+        open.ForEach(EndStopped);
         await CleanUpsAsync(branches).ConfigureAwait(true);
     }
 
@@ -192,10 +212,24 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
             ? replay.AddAsync<NoResult?>(new StepCall(kind, name) { Targets = targets })
             : Task.CompletedTask;
 
+    /// <summary>Ends a withdrawn call. Its branch must learn of a success, or it would clean up the wrong thing.</summary>
+    private void EndStopped(StepCall call)
+    {
+        if (call.HasEffects && replay.Entries.Find(call.Key) is { State: JobState.Done } done)
+        {
+            call.Branch.ResumedAt = replay.Delivered;
+            scheduler.Complete(() => call.End(call.Read(done.Result), null));
+        }
+        else
+        {
+            ThrowCancel(call);
+        }
+    }
+
     private void ThrowCancel(StepCall call)
     {
         call.Branch.HasReceivedCancel |= !call.IsHandler;
-        scheduler.Complete(() => call.End(null, new JobCanceledException(call.Branch.StopReason!)));
+        scheduler.Complete(() => call.End(null, call.Branch.NewCancel()));
     }
 
     /// <summary>Counts a race, a fan-out or a clean-up as running in its caller's branch, until it is disposed of.</summary>

@@ -157,6 +157,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     {
         StepRecord entry = call.NewEntry(version, held.Store.Time.GetUtcNow()) with
         {
+            Kind = call.IsBookkeeping ? call.Kind : JobStepKind.CleanUp,
+            Key = call.ReportKey,
             Error = JobRecord.Cut(call.Problem!),
         };
         await WriteStepAsync(entry, null).ConfigureAwait(false);
@@ -212,7 +214,6 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
                     Child = entry.State == JobState.Waiting ? child.ToBytes() : entry.Child,
                     Begun = Entries.Revision,
                     CalledAt = entry.State == JobState.Waiting ? Entries.Revision : entry.CalledAt,
-                    IsCancelled = false,
                 },
                 keys.IsNotOpen(id),
                 [.. writes, keys.Done.Delete(id), keys.FailedChild.Delete(id), .. more]

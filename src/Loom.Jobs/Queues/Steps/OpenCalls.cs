@@ -38,6 +38,13 @@ internal sealed class OpenCalls
     /// <summary>The calls that stop or undo branches, and the clean-ups that have failed.</summary>
     public List<StepCall> Bookkeeping { get; } = [];
 
+    /// <summary>The children that have died because a clean-up or an undo has failed, and await a person.</summary>
+    public List<StepCall> HeldChildren { get; } = [];
+
+    /// <summary>The open calls that cannot end without a person.</summary>
+    public IEnumerable<StepCall> Problems =>
+        Bookkeeping.Concat(HeldChildren).Where(static call => call is { IsOpen: true, Problem: not null });
+
     /// <summary>The waits for signals, in the order in which they were made.</summary>
     public List<StepCall> SignalWaits { get; } = [];
 

@@ -96,7 +96,7 @@ internal sealed partial class Replay
             NoteRefusal(WorkflowFaults.CallAfterCancel(name, reason));
         }
 
-        return isEndless ? new TaskCompletionSource<T>().Task : Task.FromException<T>(new JobCanceledException(reason));
+        return isEndless ? new TaskCompletionSource<T>().Task : Task.FromException<T>(branch.NewCancel());
     }
 
     /// <summary>Registers a call that the workflow has made, and returns the task that gets the call's result.</summary>

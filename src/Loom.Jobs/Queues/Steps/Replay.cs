@@ -221,7 +221,7 @@ internal sealed partial class Replay
 
     /// <summary>
     /// Returns the journal entry of the call whose failure has caused an exception of the workflow, or null if there
-    /// is none. An exception of the workflow's own counts as its reaction to a failure that it has just received.
+    /// is none. An exception of the workflow's own counts as its reaction to a failure or a timeout just before.
     /// </summary>
     public StepRecord? EntryOf(Exception thrown)
     {
@@ -233,7 +233,7 @@ internal sealed partial class Replay
             }
         }
 
-        return lastReceived?.State == JobState.Dead ? lastReceived : null;
+        return lastReceived is { State: JobState.Dead } or { Kind: JobStepKind.Condition } ? lastReceived : null;
     }
 
     public StepCall? Find(StepRecord entry) => byKey.GetValueOrDefault(entry.Key);
@@ -250,6 +250,8 @@ internal sealed partial class Replay
     /// error.
     /// </summary>
     public void Drop(string name) => dropped.Add(name);
+
+    public bool IsDropped(string name) => dropped.Contains(name);
 
     /// <summary>
     /// Returns the version of the workflow that first took this job past the current point of its code. That is the
@@ -299,6 +301,11 @@ internal sealed partial class Replay
     /// </summary>
     public void StopIfBug(Exception thrown, Branch branch)
     {
+        if (thrown is JobCanceledException { IsOfStoppedBranch: true } && branch.StopReason is null)
+        {
+            Stop(WorkflowFaults.CancelOfOtherBranch(thrown));
+        }
+
         bool isExpected =
             WorkflowFaults.Has<JobFailedException>(thrown)
             || WorkflowFaults.Has<JobCanceledException>(thrown)
@@ -393,7 +400,7 @@ internal sealed partial class Replay
     /// </summary>
     private void Deliver(StepRecord entry)
     {
-        // A step may finish just after its branch was stopped. Only its undo gets that result.
+        // A step may finish just after its branch was stopped. Branching delivers that result.
         StepCall? call = Find(entry);
         if (call is null ? CancelledAt is not null : !call.IsOpen)
         {

@@ -110,8 +110,11 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>The calls that a call of the kind Stop or Undo must stop or undo.</summary>
     public List<StepCall>? Targets { get; init; }
 
-    /// <summary>Why this clean-up or undo cannot end without a person, or null if it can.</summary>
+    /// <summary>Why this clean-up, undo or child cannot end without a person, or null if it can.</summary>
     public string? Problem { get; set; }
+
+    /// <summary>The key of the entry that records <see cref="Problem"/>. A child needs one beside its own.</summary>
+    public string ReportKey => IsBookkeeping ? Key : StepRecord.KeyOf(JobStepKind.CleanUp, name);
 
     /// <summary>For a failed clean-up, the entry whose failure has ended it, or null if it has thrown by itself.</summary>
     public StepRecord? FailedEntry { get; init; }

@@ -11,6 +11,8 @@ namespace Loom.Jobs;
 /// <param name="journal">The job's journal.</param>
 internal sealed class StepRunner(JobContext job, Journal journal)
 {
+    private const int LargeInputBytes = 16 << 10;
+
     private const string LastAttemptLost =
         "The last attempt that its MaxAttempts allow was interrupted, so it may or may not have done its work.";
 
@@ -46,8 +48,9 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         StepAttempt attempt = new(job, journal, begun, isUndo: false) { Timeout = call.Options.Timeout };
 
         // Record the step before it runs if the worker's death must not hide that: the attempt counts, or the step has
-        // an undo. And if the store is nearly full, its refusal must come before the work is done.
-        if (countsEachRun || ((call.Undo is not null || journal.IsShortOfSpace) && !journal.Shows(begun)))
+        // an undo. And if the store may refuse the entry, that must happen before the work is done.
+        bool mayBeRefused = journal.IsShortOfSpace || begun.Input.Length > LargeInputBytes;
+        if (countsEachRun || ((call.Undo is not null || mayBeRefused) && !journal.Shows(begun)))
         {
             await journal.WriteStepAsync(begun, null).ConfigureAwait(false);
         }
@@ -256,7 +259,11 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         catch (Exception refusal)
             when ((done is null || refusal is LoomException) && JobValues.WhyNotStored(refusal) is { } why)
         {
-            throw WorkflowFaults.NotStored($"The result of the step '{attempt.Name}'", why);
+            string values = attempt.Begun.HasInput ? "result, with its input," : "result";
+            throw WorkflowFaults.NotStored(
+                $"The step '{attempt.Name}' has run, and runs again when the job continues. Its {values}",
+                why
+            );
         }
     }
 

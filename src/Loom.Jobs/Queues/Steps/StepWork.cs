@@ -11,7 +11,7 @@ namespace Loom.Jobs;
 /// in the order of their times, so that the right one wins a race. And only one signal is delivered at a time
 /// (rule J11).</para>
 /// </remarks>
-internal sealed class StepWork(JobContext job, Journal journal, StepRunner runner, RunningCalls running)
+internal sealed partial class StepWork(JobContext job, Journal journal, StepRunner runner, RunningCalls running)
 {
     private readonly HeldJob held = job.Held;
 
@@ -19,9 +19,6 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     private readonly Queue<(StepCall Step, DateTimeOffset Since)> queuedSteps = [];
 
     private readonly List<(StepCall Call, StepRecord Entry)> dueSleeps = [];
-
-    /// <summary>The enqueue of the last child with an order key, which the next such child must wait for.</summary>
-    private Task lastOrdered = Task.CompletedTask;
 
     // The waits whose end the workflow has not received yet, with the time at which each has ended.
     private readonly List<(StepCall Call, DateTimeOffset Time)> endingWaits = [];
@@ -66,6 +63,12 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             }
         }
 
+        if (dueSleeps.Count > 1)
+        {
+            await Mailbox.RefreshAsync().ConfigureAwait(false);
+        }
+
+        endingWaits.RemoveAll(static wait => !wait.Call.IsBusy);
         EndSleeps(replay, now);
         if (replay.Open.SignalWaits.Count > 0)
         {
@@ -97,7 +100,6 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     /// </summary>
     private void BeginSteps(Replay replay, DateTimeOffset now)
     {
-        endingWaits.RemoveAll(static wait => !wait.Call.IsBusy);
         DateTimeOffset? ending = endingWaits.Count == 0 ? null : endingWaits.Min(static wait => wait.Time);
         while (
             running.Steps < held.Worker.Options.MaxConcurrency
@@ -185,16 +187,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         StepRecord? stored = journal.Entries.Find(call.Key);
         if (call.Kind == JobStepKind.Child)
         {
-            // A child that has failed, or was stopped with an ancestor, is enqueued again only after a retry of this
-            // job.
-            int roundOfRetry = call.OutlastsCancel ? held.Record.Round : held.Record.Revival;
-            if (
-                stored is null or { State: JobState.Cancelled }
-                || (stored.State != JobState.Waiting && stored.Round < roundOfRetry)
-            )
-            {
-                BeginChild(call, EntryToContinue(replay, call, now), stored);
-            }
+            ExamineChild(replay, call, stored, now);
         }
         else if (call.Kind is JobStepKind.Sleep or JobStepKind.Condition)
         {
@@ -243,7 +236,9 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         bool isServing = IsServingSignal(replay);
         foreach ((StepCall Call, StepRecord Entry) sleep in dueSleeps.DistinctBy(one => one.Call).OrderBy(EndOf))
         {
-            if (isServing || signal <= EndOf(sleep) || timeout < EndOf(sleep))
+            // After an earlier delay, the workflow may wait for a signal that has come before this one ends.
+            bool mayBeOvertaken = Mailbox.Count > 0 && endingWaits.Count > 0 && endingWaits[0].Time < EndOf(sleep);
+            if (isServing || mayBeOvertaken || signal <= EndOf(sleep) || timeout < EndOf(sleep))
             {
                 replay.Open.ToExamine.Enqueue(sleep.Call);
             }
@@ -309,7 +304,10 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         }
 
         List<(StepCall Call, StepRecord Entry)> waits = WaitsOf(replay, now);
-        if (Mailbox.FindFirst(waits) is var (taker, takerEntry, signal))
+        if (
+            Mailbox.FindFirst(waits) is var (taker, takerEntry, signal)
+            && !waits.Exists(wait => EndOf(wait) < signal.SentAt && EndOf(wait) <= now)
+        )
         {
             StepRecord ended = journal.Ended(taker, takerEntry with { Result = signal.Value }, error: null);
             if (journal.FirstWriting == ended.Order)
@@ -345,47 +343,6 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
                 EndWait(call, end, () => journal.WriteAsync(timedOut, Mailbox.HasNothingNewBy(end)));
                 return;
             }
-        }
-    }
-
-    /// <summary>
-    /// Starts to enqueue a child. If the child has <paramref name="failed"/> before and the job was retried, the child
-    /// continues after its finished steps, or starts from the top if it was undone.
-    /// </summary>
-    private void BeginChild(StepCall call, StepRecord fresh, StepRecord? failed)
-    {
-        (string queue, NewJob first) = call.Child;
-        JobRecord child = first.Record with { StopKeys = call.OutlastsCancel ? null : held.StopKeysOfChildren };
-        Operation[] writes = child.HasPayload ? [held.Keys.DataOf(child).Put(JobWrites.Payload, first.Payload)] : [];
-        if (failed is not null)
-        {
-            journal.RequireCalled(failed, call);
-            JobRecord last = failed.ChildRecord() with { IsUndone = failed.Undo == JobUndoState.Done };
-            queue = failed.Queue!;
-            child = JobWrites.Revive(last, held.Store.Time.GetUtcNow());
-            writes = JobWrites.DropsOfRestart(held.Keys, last, child);
-        }
-
-        Task before = child.OrderKey is null ? Task.CompletedTask : lastOrdered;
-        running.Begin(call, StartEnqueue);
-
-        Task StartEnqueue()
-        {
-            Task enqueue = EnqueueAsync();
-            if (child.OrderKey is not null)
-            {
-                lastOrdered = enqueue;
-            }
-
-            return enqueue;
-        }
-
-        // Writes that are in flight together may overtake each other, so a child with an order key waits for the one
-        // before it. If that one has failed, no further one may be enqueued.
-        async Task EnqueueAsync()
-        {
-            await before.ConfigureAwait(false);
-            await journal.EnqueueAsync(fresh with { Queue = queue }, child, writes).ConfigureAwait(false);
         }
     }
 }

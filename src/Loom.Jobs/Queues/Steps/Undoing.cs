@@ -166,7 +166,15 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
         return null;
     }
 
-    private bool HasFailed(StepRecord entry) => entry.Undo == JobUndoState.Failed && entry.Round == held.Record.Round;
+    private bool HasFailed(StepRecord entry) =>
+        entry.Undo == JobUndoState.Failed && (entry.Round == held.Record.Round || AwaitsRetry(entry));
+
+    /// <summary>Returns whether the job runs again only for a cancel, or for the skip of something else.</summary>
+    private bool AwaitsRetry(StepRecord failed) =>
+        failed.IsLost
+        && failed.Round >= held.Record.RetryRound
+        && failed.Key != skipped
+        && held.Record.Termination == JobTermination.None;
 
     private async Task UndoChildAsync(StepRecord entry)
     {
@@ -176,6 +184,8 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
             EndsAs = JobState.Cancelled,
             Termination = held.Record.Termination,
             OrderKey = null,
+            RetryRound =
+                entry.Undo == JobUndoState.Failed && entry.Round < held.Record.RetryRound ? entry.ChildRound + 1 : 0,
             SkipsUndoBefore = entry.Key == skipped ? entry.ChildRound + 1 : 0,
         };
         await journal.EnqueueAsync(entry with { Undo = JobUndoState.Running }, child, []).ConfigureAwait(false);

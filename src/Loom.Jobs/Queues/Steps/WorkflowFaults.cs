@@ -53,7 +53,7 @@ internal static class WorkflowFaults
 
     public static WorkflowFaultException ChangedInput(string step) =>
         new(
-            $"The step '{step}' gets another input than an earlier run has recorded. If the input rests on a service, a time or a random number, read that in an earlier step. If this version has changed it, raise its [JobVersion] and keep the old input under !job.IsVersionAtLeast. A cancel undoes the job with the recorded input."
+            $"The step '{step}' gets another input than an earlier run has recorded. If the input rests on a service, a time or a random number, read that in an earlier step. If this version has changed it, raise its [JobVersion] and keep the old input under !job.IsVersionAtLeast. A cancel undoes the job with the recorded input, but a clean-up waits for your fix."
         );
 
     public static WorkflowFaultException CallInStep(string step) =>
@@ -75,6 +75,16 @@ internal static class WorkflowFaults
         new(
             $"The handler of the signal {kind} has thrown. Fix it. To fail the job, set a variable there, and throw in the workflow. {thrown}",
             thrown
+        );
+
+    public static WorkflowFaultException CancelOfOtherBranch(Exception cancel) =>
+        new(
+            $"The workflow awaits a task of a branch that was stopped: {cancel.Message} Make that call again, under another name."
+        );
+
+    public static WorkflowFaultException LeftBehind(StepCall call) =>
+        new(
+            $"The stopped branch with the {call.Subject} still awaits a task that was started outside of it, so it cannot clean up. Start that task inside the branch, or await it before the workflow returns."
         );
 
     public static WorkflowFaultException TwoReceivers(string kind) =>

@@ -77,21 +77,23 @@ internal sealed partial class WorkflowRun
     /// </summary>
     private async Task<State> ReportProblemAsync()
     {
-        if (replay.Open.Bookkeeping.Exists(call => TryTakeBack(call.FailedEntry, Record.Round)))
+        if (replay.Open.Bookkeeping.Exists(call => TryTakeBack(call.FailedEntry, Record.RetryRound)))
         {
             return State.Retrying;
         }
 
         if (
             replay.Open.All.Any(call =>
-                call is { OutlastsCancel: true, Problem: null } and ({ HasEffects: true } or { IsBookkeeping: true })
+                call
+                    is { OutlastsCancel: true, Problem: null }
+                        and { Kind: not (JobStepKind.Signal or JobStepKind.Condition) }
             )
         )
         {
             return EndWith(Suspension());
         }
 
-        return EndWith(await journal.ReportAsync(replay.Open.Bookkeeping[0]).ConfigureAwait(false));
+        return EndWith(await journal.ReportAsync(replay.Open.Problems.First()).ConfigureAwait(false));
     }
 
     /// <summary>Chooses a failure for the state Retrying, if a caller has retried the job since it was recorded.</summary>

@@ -258,7 +258,7 @@ internal sealed partial class WorkflowRun
             }
             else if (seen.Equals(changed.CurrentState))
             {
-                if (replay.Open.Bookkeeping.Exists(static call => call.Problem is not null))
+                if (replay.Open.Problems.Any())
                 {
                     return await ReportProblemAsync().ConfigureAwait(false);
                 }
@@ -281,6 +281,11 @@ internal sealed partial class WorkflowRun
 
         if (replay.Thrown is not { } thrown)
         {
+            if (replay.Branches.LeftBehind is { } call)
+            {
+                throw WorkflowFaults.LeftBehind(call);
+            }
+
             RunEnd end = await new WorkflowCompletion(held, replay, work.Mailbox).EndAsync().ConfigureAwait(false);
             return EndWith(end.Then((record, _) => record with { MinVersion = replay.Version }));
         }
