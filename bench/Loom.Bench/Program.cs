@@ -33,6 +33,8 @@ internal static class Program
                 return await EmbeddedNode.RunAsync(rest);
             case [JobsNode.Role, .. var rest]:
                 return await JobsNode.RunAsync(rest);
+            case [Failover.WorkerNode.Role, .. var rest]:
+                return await Failover.WorkerNode.RunAsync(rest);
             case [BankNode.Role, .. var rest]:
                 return await BankNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
@@ -84,6 +86,7 @@ internal static class Program
                 new Option<int>("--rounds") { DefaultValueFactory = _ => 10 },
                 (rounds, o, r, token) => KillTestRun.RunAsync(rounds, r, Output(o, "kill-test") + ".md", token)
             ),
+            Failover.JobFailoverRun.Create(args, commandLine, output, root),
             Failover.FailoverRun.Create(args, commandLine, output, root),
             Simple(
                 "memory",

@@ -48,12 +48,21 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
             ).Revision
         );
 
-    public async Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
+    public Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default) =>
+        HeartbeatAsync(id, 0, cancellationToken);
+
+    public async Task<LeaseRenewal> HeartbeatAsync(
+        LeaseId id,
+        int silenceMilliseconds,
+        CancellationToken cancellationToken
+    )
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         Wire.LeaseKeepAliveResponse response = await calls
-            .CallAsync(call, new Wire.LeaseKeepAliveRequest { ID = id.Number }, static (server, request, options) =>
-                server.Data.RenewAsync(request, options)
+            .CallAsync(
+                call,
+                new RenewRequest { Lease = id.Number, SilenceMs = silenceMilliseconds },
+                static (server, request, options) => server.Data.RenewAsync(request, options)
             )
             .ConfigureAwait(false);
         return new LeaseRenewal(call.See(response.Header.Revision), id, TimeSpan.FromSeconds(response.TTL));

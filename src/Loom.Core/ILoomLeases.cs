@@ -63,6 +63,21 @@ public interface ILoomLeases
     /// </remarks>
     Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Renews a lease, and lets the leader end it before its TTL if no further renewal follows in time (rule T8).
+    /// </summary>
+    /// <param name="id">The lease.</param>
+    /// <param name="silenceMilliseconds">
+    /// The silence after which the holder gives the lease up. <see cref="Timeout.Infinite"/> withdraws an earlier
+    /// timeout, and 0 leaves it as it is.
+    /// </param>
+    /// <param name="cancellationToken">Stops the waiting, not the renewal.</param>
+    internal Task<LeaseRenewal> HeartbeatAsync(
+        LeaseId id,
+        int silenceMilliseconds,
+        CancellationToken cancellationToken
+    );
+
     /// <summary>Reads whether a lease exists and how much time it has left. The read is linearizable.</summary>
     /// <param name="id">The lease.</param>
     /// <param name="includeKeys">Whether to list the keys of the lease, too.</param>

@@ -63,17 +63,20 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             .ConfigureAwait(false);
     }
 
-    public Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
+    public Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default) =>
+        HeartbeatAsync(id, 0, cancellationToken);
+
+    public Task<LeaseRenewal> HeartbeatAsync(LeaseId id, int silenceMilliseconds, CancellationToken cancellationToken)
     {
         access.ThrowIfDisposed();
         if (access.Trusts)
         {
-            return renewals.RenewAsync(null, id.Number, cancellationToken);
+            return renewals.RenewAsync(null, id.Number, silenceMilliseconds, cancellationToken);
         }
 
         return access.Auth.State.IsEnabled
-            ? RenewAuthorizedAsync(id, cancellationToken)
-            : renewals.RenewAsync("", id.Number, cancellationToken);
+            ? RenewAuthorizedAsync(id, silenceMilliseconds, cancellationToken)
+            : renewals.RenewAsync("", id.Number, silenceMilliseconds, cancellationToken);
     }
 
     /// <summary>
@@ -152,7 +155,11 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     private LeaseRenewal Gone(LeaseId id) => new(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
 
     /// <summary>Renews a lease for its owner, for root, or for a user who may write all its keys.</summary>
-    private async Task<LeaseRenewal> RenewAuthorizedAsync(LeaseId id, CancellationToken cancellationToken)
+    private async Task<LeaseRenewal> RenewAuthorizedAsync(
+        LeaseId id,
+        int silenceMilliseconds,
+        CancellationToken cancellationToken
+    )
     {
         string caller = access.NameIn(access.Auth.State) ?? "";
         if (Find(id) is not { } known || !MayRenew(known, caller))
@@ -172,7 +179,9 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             );
         }
 
-        return await renewals.RenewAsync(caller, id.Number, cancellationToken).ConfigureAwait(false);
+        return await renewals
+            .RenewAsync(caller, id.Number, silenceMilliseconds, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>

@@ -95,9 +95,10 @@ internal sealed class JobFailureTests
     {
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
-        await jobs.EnqueuePlainAsync(new() { Id = "lost", MaxAttempts = 1 });
-        await using (ManualWorker dying = jobs.OpenManualWorker())
+        await jobs.EnqueuePlainAsync(new() { Id = "lost" });
+        for (int death = 0; death < 4; death++)
         {
+            await using ManualWorker dying = jobs.OpenManualWorker(new() { RepeatedCrashDelay = TimeSpan.Zero });
             _ = await dying.NextAsync();
         }
 

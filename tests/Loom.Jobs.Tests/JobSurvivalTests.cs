@@ -142,7 +142,7 @@ internal sealed class JobSurvivalTests
                 new() { DrainTimeout = TimeSpan.Zero },
                 stop.Token
             );
-            if (victims.Count >= 2 && (await jobs.InfoAsync("killer")).Attempts < 4)
+            if (victims.Count is 2 or 3)
             {
                 await Wait.UntilAsync(
                     async () => (await jobs.InfoAsync("killer")).DueAt is not null || running.ContainsKey("killer"),
@@ -213,7 +213,7 @@ internal sealed class JobSurvivalTests
         );
         await jobs.UntilAsync("long", JobState.Running);
         await Wait.UntilAsync(
-            async () => (await jobs.InfoAsync("suspect")) is { DueAt: not null } or { Attempts: 3 },
+            async () => (await jobs.InfoAsync("suspect")) is { DueAt: not null } or { Takeovers: 2 },
             "a takeover"
         );
         await test.AdvanceAsync(TimeSpan.FromSeconds(31));
@@ -223,7 +223,7 @@ internal sealed class JobSurvivalTests
 
         await test.AdvanceAsync(TimeSpan.FromMinutes(1));
         await jobs.UntilAsync("short", JobState.Done);
-        Assert.That((await jobs.InfoAsync("suspect")).Attempts, Is.EqualTo(2));
+        Assert.That((await jobs.InfoAsync("suspect")).Attempts, Is.Zero);
         released.SetResult();
         await jobs.UntilAsync("suspect", JobState.Done);
         await stop.CancelAsync();

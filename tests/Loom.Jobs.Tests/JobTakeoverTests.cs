@@ -47,7 +47,7 @@ internal sealed class JobTakeoverTests
 
         await using ManualWorker next = jobs.OpenManualWorker();
         JobContext job = await next.NextAsync();
-        Assert.That((S(job.Progress), job.Info.Attempts, job.Info.Takeovers), Is.EqualTo(("step 2", 2, 1)));
+        Assert.That((S(job.Progress), job.Info.Attempts, job.Info.Takeovers), Is.EqualTo(("step 2", 1, 1)));
         Assert.That(job.FencingToken, Is.GreaterThan(stale.FencingToken));
         Revision before = test.Store.Local().Status.Revision;
         Assert.That(async () => await stale.HeartbeatAsync(B("step 3")), Throws.TypeOf<FenceLostException>());
@@ -69,12 +69,12 @@ internal sealed class JobTakeoverTests
     {
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
-        string id = (await jobs.EnqueuePlainAsync(new() { MaxAttempts = 2 })).Id;
-        for (int i = 0; i < 2; i++)
+        string id = (await jobs.EnqueuePlainAsync(new() { MaxAttempts = 1 })).Id;
+        for (int i = 0; i < 4; i++)
         {
             SuiteProcess victim = test.StartProcess();
             await using ManualWorker doomed = new JobQueue(victim.Store, "q").OpenManualWorker(
-                new() { Name = $"w{i}" }
+                new() { Name = $"w{i}", RepeatedCrashDelay = TimeSpan.Zero }
             );
             await doomed.NextAsync();
             victim.Kill();
@@ -84,8 +84,29 @@ internal sealed class JobTakeoverTests
         await using ManualWorker worker = jobs.OpenManualWorker();
         JobInfo dead = (await jobs.WaitForCompletionAsync(id).WaitAsync(Limit))!.Info;
         await worker.NothingIsDueAsync(jobs);
-        Assert.That((dead.State, dead.Attempts), Is.EqualTo((JobState.Dead, 2)));
-        Assert.That(dead.Error, Does.Contain("w1 stopped answering"));
+        Assert.That((dead.State, dead.Attempts, dead.Takeovers), Is.EqualTo((JobState.Dead, 0, 4)));
+        Assert.That(dead.Error, Does.Contain("w3 stopped answering"));
+    }
+
+    /// <summary>Each worker comes back, so only the last one ever counts as dead.</summary>
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task A_job_that_freezes_its_workers_uses_attempts_after_ten_takeovers()
+    {
+        await using SuiteStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueuePlainAsync(new() { MaxAttempts = 2 });
+        JobRecord job = (await worker.NextAsync()).Held.Waited;
+        DateTimeOffset now = test.Time.GetUtcNow();
+        while (job.IsOpen && job.Takeovers < 100)
+        {
+            job = job.Begun("w", workerId: 1, slot: 0, now)
+                .Orphaned(["1"], hasProgressed: false, TimeSpan.Zero, now)
+                .Settled(now);
+        }
+
+        Assert.That((job.State, job.Attempts, job.Takeovers), Is.EqualTo((JobState.Dead, 2, 12)));
     }
 
     [Test]

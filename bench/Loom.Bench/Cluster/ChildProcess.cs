@@ -20,6 +20,9 @@ internal sealed class ChildProcess : WatchedProcess
 
     public static ChildProcess Of(params string[] command) => new(command, takesCommands: false);
 
+    /// <summary>A process that takes commands on its standard input.</summary>
+    public static ChildProcess TakingCommands(string[] command) => new(command, takesCommands: true);
+
     /// <summary>This bench itself in another role. It takes commands on its standard input.</summary>
     /// <param name="arguments">The role, and what it takes.</param>
     /// <param name="build">The Loom.Bench.dll of another build. Null: this one.</param>

@@ -10,15 +10,11 @@ namespace Loom.Bench.Failover;
 internal sealed record Contender(string Name, string Program, bool IsLoom);
 
 /// <summary>One voter in each datacenter of the <see cref="Laboratory"/>, with default settings, and perhaps an observer.</summary>
-internal sealed class LabCluster(Contender store, string root) : IDisposable
+internal sealed class LabCluster(Contender store, string root) : LabProcesses(root)
 {
     public static readonly int[] Sites = [0, 1, 2];
 
-    private readonly List<(int Site, ChildProcess Process)> processes = [];
     private readonly Dictionary<(int Site, int Host), GrpcChannel> channels = [];
-
-    public IEnumerable<ChildProcess> In(int site) =>
-        processes.Where(one => one.Site == site).Select(one => one.Process);
 
     /// <summary>Host 1 has the voter, and host 2 the observer.</summary>
     public KV.KVClient Keys(int site, int host = 1) => new(channels[(site, host)]);
@@ -50,11 +46,10 @@ internal sealed class LabCluster(Contender store, string root) : IDisposable
 
     public async Task<ulong> TermAsync(int site) => (await StatusAsync(site)).RaftTerm;
 
-    public void Dispose()
+    public override void Dispose()
     {
-        processes.ForEach(one => one.Process.Dispose());
+        base.Dispose();
         channels.Values.ToList().ForEach(channel => channel.Dispose());
-        Directory.Delete(root, recursive: true);
     }
 
     private string[] VoterFlags(int site) =>
@@ -73,12 +68,11 @@ internal sealed class LabCluster(Contender store, string root) : IDisposable
     private void Start(int site, int host, string[] flags)
     {
         string url = Laboratory.ClientUrl(site, host);
-        string[] all = [.. flags, "--data-dir", Path.Combine(root, $"{site}-{host}"), "--listen-client-urls", url];
+        string[] all = [.. flags, "--data-dir", Path.Combine(Root, $"{site}-{host}"), "--listen-client-urls", url];
         string[] command = store.IsLoom
             ? NodeProgram.Command(store.Program, ["serve", "--datacenter", Laboratory.Datacenter(site), .. all])
             : [store.Program, .. all, "--logger", "zap", "--log-level", "warn"];
-        Directory.CreateDirectory(root);
-        processes.Add((site, ChildProcess.Of(Laboratory.On(site, host, command))));
+        Add(site, ChildProcess.Of(Laboratory.On(site, host, command)));
         channels[(site, host)] = GrpcChannel.ForAddress(
             url,
             new GrpcChannelOptions
@@ -146,6 +140,6 @@ internal sealed class LabCluster(Contender store, string root) : IDisposable
             }
         }
 
-        throw new InvalidOperationException($"{store.Name} does not start:\n{processes[^1].Process.Tail(10)}");
+        throw new InvalidOperationException($"{store.Name} does not start:\n{All.Last().Tail(10)}");
     }
 }

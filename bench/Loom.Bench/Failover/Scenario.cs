@@ -6,7 +6,7 @@ namespace Loom.Bench.Failover;
 /// <param name="Name">For the command line.</param>
 /// <param name="Title">For the table.</param>
 /// <param name="Strike">Gets the cluster and the datacenter. It may go on until the token fires.</param>
-internal sealed record Scenario(string Name, string Title, Func<LabCluster, int, CancellationToken, Task> Strike)
+internal sealed record Scenario(string Name, string Title, Func<LabProcesses, int, CancellationToken, Task> Strike)
 {
     private static readonly Wan.Links Lan = new([1, 1, 1]);
 
@@ -77,9 +77,16 @@ internal sealed record Scenario(string Name, string Title, Func<LabCluster, int,
 
     public bool Suits(Contender store) => store.IsLoom || !(HasReadLeases || HasFleet || Name == "rough");
 
-    private static Task Cut(LabCluster cluster, int site, CancellationToken token) => Lose(site, 100);
+    /// <summary>Freezes only the datacenter's member. Its observer and its client live on.</summary>
+    public static Task FreezeMember(LabProcesses cluster, int site, CancellationToken token)
+    {
+        cluster.In(site).First().Pause();
+        return Task.CompletedTask;
+    }
 
-    private static Task MakeLossy(LabCluster cluster, int site, CancellationToken token) => Lose(site, 100 / 3.0);
+    private static Task Cut(LabProcesses cluster, int site, CancellationToken token) => Lose(site, 100);
+
+    private static Task MakeLossy(LabProcesses cluster, int site, CancellationToken token) => Lose(site, 100 / 3.0);
 
     private static Task Lose(int site, double percent)
     {
@@ -88,32 +95,32 @@ internal sealed record Scenario(string Name, string Title, Func<LabCluster, int,
         return Task.CompletedTask;
     }
 
-    private static Task Deafen(LabCluster cluster, int site, CancellationToken token)
+    private static Task Deafen(LabProcesses cluster, int site, CancellationToken token)
     {
         Laboratory.Lose(null, site, 100);
         return Task.CompletedTask;
     }
 
-    private static Task Bridge(LabCluster cluster, int site, CancellationToken token)
+    private static Task Bridge(LabProcesses cluster, int site, CancellationToken token)
     {
         Laboratory.Lose(site, (site + 1) % 3, 100);
         Laboratory.Lose((site + 1) % 3, site, 100);
         return Task.CompletedTask;
     }
 
-    private static Task Freeze(LabCluster cluster, int site, CancellationToken token) =>
+    private static Task Freeze(LabProcesses cluster, int site, CancellationToken token) =>
         Each(cluster, site, one => one.Pause());
 
-    private static Task Kill(LabCluster cluster, int site, CancellationToken token) =>
+    private static Task Kill(LabProcesses cluster, int site, CancellationToken token) =>
         Each(cluster, site, one => one.Kill());
 
-    private static Task Each(LabCluster cluster, int site, Action<ChildProcess> act)
+    private static Task Each(LabProcesses cluster, int site, Action<ChildProcess> act)
     {
         cluster.In(site).ToList().ForEach(act);
         return Task.CompletedTask;
     }
 
-    private static async Task RoughenAsync(LabCluster cluster, int site, CancellationToken token)
+    private static async Task RoughenAsync(LabProcesses cluster, int site, CancellationToken token)
     {
         Laboratory.Connect(new Wan.Links([20, 40, 80]), jitter: 0.25);
         Laboratory.Lose(null, null, 1);

@@ -81,9 +81,6 @@ internal sealed class JobsNode(ILoomReplica store)
             case ["hold", var count]:
                 await takeover.HoldAsync(Number(count));
                 return true;
-            case ["await-renewal"]:
-                await takeover.AwaitRenewalAsync();
-                return true;
             case ["take-over"]:
                 takeover.StartWorker();
                 return true;

@@ -71,9 +71,9 @@ internal static class JobsReport
             "## Takeover",
             "",
             Invariant(
-                $"One member holds {options.Held:N0} jobs with progress. All options are the defaults: its lease lives {new JobWorkerOptions().LeaseTimeToLive.TotalSeconds} s."
+                $"One member holds {options.Held:N0} jobs with progress. All options are the defaults: it may be silent for {new JobWorkerOptions().EffectiveSilenceTimeout?.TotalSeconds} s."
             ),
-            "It gets kill -9 just after it has renewed the lease, which is the worst moment. The workers of the two others complete each job with a result key.",
+            "It gets kill -9. The workers of the two others complete each job with a result key.",
             "",
             "| killed | first job completed, s | all completed, s | lost | finished twice | progress not seen | still open |",
             "|---|---|---|---|---|---|---|",

@@ -35,24 +35,6 @@ internal sealed class TakeoverJobs(ILoomReplica store)
         );
     }
 
-    /// <summary>Returns just after the holder has renewed its lease. A kill then makes the others wait longest.</summary>
-    public async Task AwaitRenewalAsync()
-    {
-        long holder = JobRecord.Read(store.Get(jobs.Keys.Running[IdOf(0)])!.Value).WorkerId;
-        long lease = (store.Get(jobs.Keys.WorkerKey(holder))!.Lease).Number;
-        TimeSpan last = TimeSpan.MaxValue;
-        await JobLoad.UntilAsync(
-            "a renewal of the holder's lease",
-            async () =>
-            {
-                TimeSpan before = last;
-                last = (await store.Leases.GetAsync(new LeaseId(lease))).Remaining;
-                return last > before;
-            },
-            CancellationToken.None
-        );
-    }
-
     public void StartWorker() => working = jobs.RunWorkerAsync(FinishAsync);
 
     /// <summary>How many completions of this member are durable.</summary>

@@ -16,7 +16,6 @@ internal static class TakeoverRun
 
         await peer.CallAsync<bool>(holder, $"hold {count}", token);
         await peer.CallAllAsync<bool>(others, "take-over", token);
-        await peer.CallAsync<bool>(holder, "await-renewal", token);
         if (await FinishedAsync() > 0)
         {
             throw new InvalidOperationException("A job was taken over while its holder was alive.");

@@ -121,14 +121,11 @@ internal sealed class DataService(
         return batch.RunAsync(request, responseStream, () => headers.Positions.After(history));
     }
 
-    public override async Task<Wire.LeaseKeepAliveResponse> Renew(
-        Wire.LeaseKeepAliveRequest request,
-        ServerCallContext context
-    )
+    public override async Task<Wire.LeaseKeepAliveResponse> Renew(RenewRequest request, ServerCallContext context)
     {
         LeaseRenewal lease = await callers
             .For(context)
-            .Leases.KeepAliveAsync(new LeaseId(request.ID), CancellationToken.None);
+            .Leases.HeartbeatAsync(new LeaseId(request.Lease), request.SilenceMs, CancellationToken.None);
         return new Wire.LeaseKeepAliveResponse
         {
             Header = new Wire.ResponseHeader { Revision = lease.Revision.Number },

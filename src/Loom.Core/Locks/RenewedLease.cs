@@ -165,17 +165,22 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// </summary>
     public async ValueTask LoseAsync(string why)
     {
-        lock (gate)
+        if (TrySetReason(why))
         {
-            if (Lost.IsCancellationRequested)
-            {
-                return;
-            }
-
-            reason = why;
+            await lost.CancelAsync().ConfigureAwait(false);
         }
+    }
 
-        await lost.CancelAsync().ConfigureAwait(false);
+    /// <summary>
+    /// Reports the lease as lost, and runs the callbacks of <see cref="Lost"/> on the calling thread. So they do not
+    /// wait for a thread pool that is starved.
+    /// </summary>
+    public void Lose(string why)
+    {
+        if (TrySetReason(why))
+        {
+            lost.Cancel();
+        }
     }
 
     /// <summary>
@@ -373,6 +378,20 @@ internal sealed class RenewedLease : IAsyncDisposable
 
             // The confirmation of a renewal that was under way for too long comes too late.
             lost.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        }
+    }
+
+    private bool TrySetReason(string why)
+    {
+        lock (gate)
+        {
+            if (Lost.IsCancellationRequested)
+            {
+                return false;
+            }
+
+            reason = why;
+            return true;
         }
     }
 

@@ -139,4 +139,11 @@ internal static partial class JobLog
         DateTimeOffset stored,
         DateTimeOffset next
     );
+
+    [LoggerMessage(
+        3166,
+        LogLevel.Warning,
+        "A worker of {Queue} has cancelled its handlers, because no heartbeat was confirmed for {Timeout}. Their jobs run again. For the next {Pause}, it relies on LeaseTimeToLive alone. If this process or its network often pauses for so long, raise SilenceTimeout."
+    )]
+    public static partial void HeartbeatsMissed(this ILogger log, string queue, TimeSpan timeout, TimeSpan pause);
 }

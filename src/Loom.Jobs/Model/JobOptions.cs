@@ -99,8 +99,8 @@ public sealed record JobOptions
 
     /// <summary>
     /// How many attempts the job may use before it has failed for good. It is also the default for each step. An
-    /// attempt whose worker died counts, unless it had recorded a step. An attempt that a stopping worker returned to
-    /// the queue does not count. The default is 30, which lasts more than a day with the default delays.
+    /// attempt whose worker stopped, died or was cut off does not count, so even with 1 a handler may start again.
+    /// The default is 30, which lasts more than a day with the default delays.
     /// </summary>
     public int MaxAttempts
     {

@@ -20,6 +20,10 @@ internal sealed partial record JobRecord
     // doubles after each death, so by default these deaths take at least two hours.
     private const int DeathsWithProgressBeforeDead = 10;
 
+    // A job that freezes its process without killing it leaves no dead worker behind. So that it still ends, further
+    // takeovers use up its attempts.
+    private const int TakeoversWithoutAttempt = 10;
+
     /// <summary>
     /// How long before its due time a delayed job moves into the folder that workers watch, so that the move does not
     /// delay its start.
@@ -152,6 +156,7 @@ internal sealed partial record JobRecord
     /// <summary>
     /// Returns the record of a running job whose worker has died. The more workers have died with the job in a row, the
     /// more carefully it is treated: it runs again at once, or after a wait and alone, or it is dead (rule J4).
+    /// The lost run does not count as an attempt.
     /// </summary>
     /// <param name="suspects">The ids of the workers whose deaths count against the job, including this worker.</param>
     /// <param name="hasProgressed">Whether the job has saved a progress or recorded a step under this worker.</param>
@@ -163,10 +168,12 @@ internal sealed partial record JobRecord
     public JobRecord Orphaned(string[] suspects, bool hasProgressed, TimeSpan delay, DateTimeOffset now)
     {
         string error = $"The worker {Worker} stopped answering during the last attempt.";
+        bool isFree = EndsAs is null && (hasProgressed || Takeovers < TakeoversWithoutAttempt);
         JobRecord lost = Noted("The worker died, or lost its lease.", now) with
         {
             Suspects = string.Join(' ', suspects),
             Takeovers = Takeovers + 1,
+            Attempts = isFree ? Math.Max(0, Attempts - 1) : Attempts,
         };
         bool killsWorkers = suspects.Length >= (hasProgressed ? DeathsWithProgressBeforeDead : DeathsBeforeDead);
         if (EndsAs is not null && killsWorkers)
@@ -174,7 +181,7 @@ internal sealed partial record JobRecord
             return lost.UndoFailed(error, now);
         }
 
-        if (EndsAs is null && (killsWorkers || Attempts >= MaxAttempts))
+        if (EndsAs is null && (killsWorkers || lost.Attempts >= MaxAttempts))
         {
             // A crash says nothing about the steps, so none is undone. A retry continues the job, and a cancel undoes
             // it.

@@ -11,11 +11,22 @@ public sealed class JobWorkerOptions
     public int MaxConcurrency { get; set; } = 16;
 
     /// <summary>
-    /// How long a worker that has died or is cut off keeps its jobs. Others take them over about a tenth later. A
-    /// healthy worker renews its lease, so this does not limit how long a job may run. The default is 4 s. Use whole
-    /// seconds, and at least one and a half election timeouts.
+    /// How long a worker that has died or is cut off keeps its jobs at most. <see cref="SilenceTimeout"/> usually ends
+    /// them sooner. A healthy worker renews its lease, so this does not limit how long a job may run. The default is
+    /// 4 s. Use whole seconds, and at least one and a half election timeouts.
     /// </summary>
     public TimeSpan LeaseTimeToLive { get; set; } = TimeSpan.FromSeconds(4);
+
+    /// <summary>
+    /// How long a worker that holds jobs may be out of touch with the cluster. It then cancels its handlers, and others
+    /// take its jobs over a tenth later. Choose more than the longest pause of your process and a change of leader.
+    /// The default is a quarter of <see cref="LeaseTimeToLive"/>, so 1 s, and the minimum is 100 ms.
+    /// </summary>
+    /// <remarks>
+    /// The worker sends ten heartbeats in this time, and each is a small write. It sends none, and relies on its lease
+    /// alone, if this time is at least <see cref="LeaseTimeToLive"/> or a minute, or if the store has a test's clock.
+    /// </remarks>
+    public TimeSpan? SilenceTimeout { get; set; }
 
     /// <summary>
     /// The kinds of job that this worker takes. By default it takes all. A host sets this from its handlers.
@@ -88,6 +99,17 @@ public sealed class JobWorkerOptions
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
+    /// <summary>The silence timeout with its default, or null if the worker sends no heartbeats.</summary>
+    internal TimeSpan? EffectiveSilenceTimeout
+    {
+        get
+        {
+            // A shorter lease must not push the default below what a change of leader takes.
+            TimeSpan timeout = SilenceTimeout ?? TimeSpan.FromSeconds(Math.Max(4, LeaseTimeToLive.TotalSeconds) / 4);
+            return timeout < LeaseTimeToLive && timeout < TimeSpan.FromMinutes(1) ? timeout : null;
+        }
+    }
+
     /// <summary>Validates the options, and returns a copy that later changes by the caller do not affect.</summary>
     internal JobWorkerOptions Checked()
     {
@@ -95,6 +117,15 @@ public sealed class JobWorkerOptions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxConcurrency, 10_000);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(LeaseTimeToLive, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(LeaseTimeToLive, JobRecord.LongestWait);
+        if (SilenceTimeout is { } silence)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(
+                silence,
+                TimeSpan.FromMilliseconds(100),
+                nameof(SilenceTimeout)
+            );
+        }
+
         JobOptions.CheckWait(RetryDelay);
         JobOptions.CheckWait(MaxRetryDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DoneRetention, TimeSpan.FromMinutes(1));

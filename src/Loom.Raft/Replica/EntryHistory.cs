@@ -7,8 +7,8 @@ namespace Loom.Raft.Replica;
 /// where a write has spent its time.
 /// </summary>
 /// <remarks>
-/// The host calls <see cref="Tick"/> after each step, and any thread may call <see cref="Of"/>. No decision depends on
-/// these times, and the simulator runs without them.
+/// The host calls <see cref="Tick"/> after each step, and any thread may call <see cref="Of"/>. Consensus does not depend
+/// on these times, and the simulator runs without them. The store counts a holder's silence from a flush (rule T8).
 /// </remarks>
 internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
 {

@@ -17,7 +17,7 @@ internal static class DemoWorker
     public static readonly IReadOnlyList<string> Steps = ["create", "configure", "start"];
 
     /// <summary>
-    /// The TTL of a worker's lease. It is shorter than the default of 8 s, so that even the shortest demo shows a
+    /// The TTL of a worker's lease. It is shorter than the default of 4 s, so that even the shortest demo shows a
     /// takeover.
     /// </summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(3);
@@ -43,7 +43,7 @@ internal static class DemoWorker
         string worker = claim.Worker!;
         string cluster = Encoding.UTF8.GetString(job.Payload.Span);
         byte[] task = Bytes("tasks/" + job.Id);
-        byte[] Status(string status) => DemoDocuments.Task(job.Id, cluster, status, worker, claim.Attempts);
+        byte[] Status(string status) => DemoDocuments.Task(job.Id, cluster, status, worker, claim.Takeovers + 1);
         foreach (string step in Steps)
         {
             await job.StepAsync(step, _ => StepAsync(step));

@@ -129,6 +129,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public TurnQueue Turns { get; } = new();
 
+    public LeaseHeartbeats Heartbeats { get; } = new(BootTime.Instance);
+
     /// <summary>The login tokens that this member knows.</summary>
     public AuthTokens Tokens { get; } = new();
 
@@ -267,6 +269,11 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         ApplyResult result = applied.Apply(entry, command);
         Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
         Audit?.Add(entry, command, applied.Batch);
+        if (!applied.Batch.Leases.IsEmpty)
+        {
+            Heartbeats.Note(command as LeaseRenewCommand, applied.Batch.Leases, entry.Index, entry.Term);
+        }
+
         foreach (TokenUse use in applied.Batch.Tokens.Each())
         {
             Tokens.Add(use.Digest, use.Token, entry.ClusterTime);
@@ -479,6 +486,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Volatile.Write(ref applied, next);
         signalled = Catalog.Empty;
         Turns.Clear();
+        Heartbeats.Clear();
         Trimming.Replace(Current);
         Waiters.Release(Revision);
         Watches.Replace(Current);

@@ -91,18 +91,32 @@ internal sealed record LeaseGrantCommand(long Id, long Seconds, LeaseTraits Trai
 internal sealed record LeaseRevokeCommand(long Id) : ControlCommand(CommandKind.LeaseRevoke);
 
 /// <summary>Restarts the TTL of leases. One command carries many renewals, in ascending order of their ids.</summary>
-internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseRenew);
+internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseRenew)
+{
+    /// <summary>
+    /// For each lease, the silence after which its holder gives it up, so that the leader may end it (rule T8). A
+    /// negative value withdraws that timeout, and 0 leaves it as it is. An empty list stands for all zeros.
+    /// </summary>
+    public IReadOnlyList<long> SilenceMilliseconds { get; init; } = [];
+}
 
 /// <summary>
 /// Ends those of the named leases that are due at the cluster time of this entry, and deletes their keys (rule T5). So
-/// the proposer cannot end a lease early. The ids ascend, and a command without ids only records the cluster time in
-/// the log.
+/// the proposer cannot end a lease early, except by <see cref="SilentExpiries"/>. The ids ascend, and a command without
+/// ids only records the cluster time in the log.
 /// </summary>
 /// <remarks>
 /// The leader proposes it, and it takes effect only if it was appended in that leader's <paramref name="Term"/>
 /// (rule P4). At a later leader it would overtake the renewals that the election has held up.
 /// </remarks>
-internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseExpire);
+internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseExpire)
+{
+    /// <summary>
+    /// Empty, unless the holders of these leases have fallen silent (rule T8). It then has, for each lease, the expiry
+    /// that the leader has last seen. A lease that still has this expiry was not renewed since, and ends at once.
+    /// </summary>
+    public IReadOnlyList<long> SilentExpiries { get; init; } = [];
+}
 
 /// <summary>Raises or disarms an alarm. <see cref="Alarm.IsAutomatic"/> matters only when it is raised.</summary>
 internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : ControlCommand(CommandKind.Alarm);

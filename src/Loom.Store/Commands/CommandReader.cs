@@ -87,10 +87,9 @@ internal static class CommandReader
                 Expect(ref reader, 1, "revoke");
                 return new LeaseRevokeCommand(reader.ReadInt64());
             case (int)CommandKind.LeaseRenew:
-                return new LeaseRenewCommand(ReadLeases(ref reader));
+                return ReadRenew(ref reader);
             case (int)CommandKind.LeaseExpire:
-                Expect(ref reader, 2, "expire");
-                return new LeaseExpireCommand(reader.ReadInt64(), ReadLeases(ref reader));
+                return ReadExpire(ref reader);
             case (int)CommandKind.Alarm:
                 return ReadAlarm(ref reader);
             case >= (int)CommandKind.ImportBegin and <= (int)CommandKind.ImportFinish:
@@ -120,6 +119,43 @@ internal static class CommandReader
             reader.ReadInt64(),
             hasTraits ? (LeaseTraits)ReadFlags(ref reader, (int)LeaseTraits.All) : LeaseTraits.None
         );
+    }
+
+    private static LeaseRenewCommand ReadRenew(ref MessagePackReader reader)
+    {
+        MessagePackReader ahead = reader.CreatePeekReader();
+        if (ahead.ReadArrayHeader() == 0 || ahead.NextMessagePackType != MessagePackType.Array)
+        {
+            return new LeaseRenewCommand(ReadLeases(ref reader));
+        }
+
+        Expect(ref reader, 2, "renew");
+        long[] ids = ReadLeases(ref reader);
+        return new LeaseRenewCommand(ids) { SilenceMilliseconds = ReadNumbers(ref reader, ids.Length) };
+    }
+
+    private static LeaseExpireCommand ReadExpire(ref MessagePackReader reader)
+    {
+        bool areSilent = reader.CreatePeekReader().ReadArrayHeader() == 3;
+        Expect(ref reader, areSilent ? 3 : 2, "expire");
+        long term = reader.ReadInt64();
+        long[] ids = ReadLeases(ref reader);
+        return new LeaseExpireCommand(term, ids)
+        {
+            SilentExpiries = areSilent ? ReadNumbers(ref reader, ids.Length) : [],
+        };
+    }
+
+    private static long[] ReadNumbers(ref MessagePackReader reader, int count)
+    {
+        Expect(ref reader, count, "list with a number for each lease");
+        long[] numbers = new long[count];
+        for (int i = 0; i < count; i++)
+        {
+            numbers[i] = reader.ReadInt64();
+        }
+
+        return numbers;
     }
 
     private static AlarmCommand ReadAlarm(ref MessagePackReader reader)

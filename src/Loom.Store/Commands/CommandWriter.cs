@@ -18,8 +18,8 @@ namespace Loom.Store.Commands;
 /// compact     = [ revision ] | [ revision, flags ]                  flags: 1 erases
 /// grant       = [ lease, seconds ] | [ lease, seconds, traits ]     traits: 1 ends with its keys, 2 reserved
 /// revoke      = [ lease ]
-/// renew       = [ lease… ]                                          ascending
-/// expire      = [ term, [ lease… ] ]                                ascending
+/// renew       = [ lease… ] | [ [ lease… ], [ silence… ] ]           ascending
+/// expire      = [ term, [ lease… ], [ expiry… ]? ]                  ascending
 /// alarm       = [ flags, kind, member ]                             flags: 1 raises, 2 automatic
 /// </code>
 /// <para>Integers take their shortest form, and bytes have the bin type. <see cref="AuthCommandCodec"/> has the bodies
@@ -186,13 +186,23 @@ internal static class CommandWriter
                 writer.WriteArrayHeader(1);
                 writer.Write(revoke.Id);
                 break;
+            case LeaseRenewCommand { SilenceMilliseconds.Count: > 0 } heartbeats:
+                writer.WriteArrayHeader(2);
+                Write(ref writer, heartbeats.Ids);
+                Write(ref writer, heartbeats.SilenceMilliseconds);
+                break;
             case LeaseRenewCommand renew:
                 Write(ref writer, renew.Ids);
                 break;
             case LeaseExpireCommand expire:
-                writer.WriteArrayHeader(2);
+                writer.WriteArrayHeader(expire.SilentExpiries.Count > 0 ? 3 : 2);
                 writer.Write(expire.Term);
                 Write(ref writer, expire.Ids);
+                if (expire.SilentExpiries.Count > 0)
+                {
+                    Write(ref writer, expire.SilentExpiries);
+                }
+
                 break;
             case AlarmCommand alarm:
                 writer.WriteArrayHeader(3);

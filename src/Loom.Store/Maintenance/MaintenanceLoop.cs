@@ -43,6 +43,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly AutoCompaction compaction = new();
     private readonly Func<long> date;
     private readonly LeaseExpiry leases;
+    private readonly LeaseEviction eviction;
     private readonly LeaseWarning leaseWarning;
     private readonly TokenTask tokens;
     private readonly OfferTask offers;
@@ -110,6 +111,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
         history = new HistoryRoom(machine, settings, propose, CatchUpAsync, date, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
+        eviction = new LeaseEviction(node, machine.Heartbeats, propose, log);
         leaseWarning = new LeaseWarning(log);
         tokens = new TokenTask(machine, options.AuthTokenTimeToLive, propose, CatchUpAsync, log);
         DroppedErrors dropped = new(log);
@@ -220,6 +222,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 accusing,
                 history.UnderWay,
                 leases.UnderWay,
+                eviction.UnderWay,
                 tokens.UnderWay,
                 builds.UnderWay,
                 indexUse.UnderWay,
@@ -293,6 +296,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         history.Tick(raft, leads, stop);
         CheckSpace(now, raft, state, leads, stop);
         leases.Tick(now, raft, leads, stop);
+        eviction.Tick(raft, stop);
         leaseWarning.Tick(now, state);
         builds.Wake();
         indexUse.Tick(now, date(), leads, stop);

@@ -54,12 +54,22 @@ internal sealed class LeaseRenewals(
     /// </summary>
     private bool wasBatched;
 
+    /// <summary>Renews a lease, and leaves its silence timeout as it is.</summary>
+    public Task<LeaseRenewal> RenewAsync(string? caller, long id, CancellationToken cancellationToken) =>
+        RenewAsync(caller, id, 0, cancellationToken);
+
     /// <summary>Renews a lease, together with the other renewals of the same caller that are waiting.</summary>
     /// <param name="caller">The user's name. It is empty for an unknown user, and null for the embedding
     /// process.</param>
     /// <param name="id">The id of the lease.</param>
+    /// <param name="silenceMilliseconds">See <see cref="LeaseRenewCommand.SilenceMilliseconds"/>.</param>
     /// <param name="cancellationToken">Stops the waiting, but not the renewal.</param>
-    public Task<LeaseRenewal> RenewAsync(string? caller, long id, CancellationToken cancellationToken)
+    public Task<LeaseRenewal> RenewAsync(
+        string? caller,
+        long id,
+        int silenceMilliseconds,
+        CancellationToken cancellationToken
+    )
     {
         Task<LeaseRenewal> response;
         CallerQueue queue;
@@ -79,6 +89,11 @@ internal sealed class LeaseRenewals(
                 source = new TaskCompletionSource<LeaseRenewal>(TaskCreationOptions.RunContinuationsAsynchronously);
                 queue.Waiting.Add(id, source);
                 waiting++;
+            }
+
+            if (silenceMilliseconds != 0)
+            {
+                queue.Silences[id] = silenceMilliseconds;
             }
 
             response = source.Task;
@@ -133,7 +148,8 @@ internal sealed class LeaseRenewals(
             long[] ids = [.. batch.Leases.Keys];
             try
             {
-                RenewResult result = await ProposeAsync(new LeaseRenewCommand(ids)).ConfigureAwait(false);
+                LeaseRenewCommand command = new(ids) { SilenceMilliseconds = batch.Silences };
+                RenewResult result = await ProposeAsync(command).ConfigureAwait(false);
                 for (int i = 0; i < ids.Length; i++)
                 {
                     batch
@@ -245,7 +261,8 @@ internal sealed class LeaseRenewals(
         waiting -= batch.Count;
         wasBatched = batch.Count > 1;
         queue.Begin();
-        return new Batch(queue, batch);
+        long[] silences = queue.Silences.Count == 0 ? [] : [.. batch.Keys.Select(queue.TakeSilence)];
+        return new Batch(queue, batch, silences);
     }
 
     /// <summary>
@@ -280,6 +297,9 @@ internal sealed class LeaseRenewals(
 
         public SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> Waiting { get; set; } = [];
 
+        /// <summary>The silence timeouts of those waiting renewals that set one, by the ids of their leases.</summary>
+        public Dictionary<long, int> Silences { get; } = [];
+
         public int UnderWay { get; set; }
 
         /// <summary>
@@ -289,6 +309,8 @@ internal sealed class LeaseRenewals(
 
         public bool IsInTurn { get; set; }
 
+        public long TakeSilence(long id) => Silences.Remove(id, out int milliseconds) ? milliseconds : 0;
+
         public void Begin()
         {
             UnderWay++;
@@ -296,5 +318,9 @@ internal sealed class LeaseRenewals(
         }
     }
 
-    private sealed record Batch(CallerQueue Queue, SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> Leases);
+    private sealed record Batch(
+        CallerQueue Queue,
+        SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> Leases,
+        long[] Silences
+    );
 }

@@ -9,7 +9,8 @@ namespace Loom.Store.Rules;
 /// <remarks>
 /// The only clock is the cluster time in the entry (rule T5). So every replica ends a lease at the same entry, and no
 /// leader can end one early, whatever it believes the time to be. A lease ends only by an entry. Until then it can be
-/// renewed and used, even if it is due.
+/// renewed and used, even if it is due. The exception is a lease whose holder has asked for a silence timeout
+/// (rule T8).
 /// </remarks>
 internal static class LeaseRule
 {
@@ -81,7 +82,7 @@ internal static class LeaseRule
     }
 
     /// <summary>
-    /// Ends those of the named leases that are due now, in the order of their ids. The others were
+    /// Ends those of the named leases that are due now or still silent, in the order of their ids. The others were
     /// renewed meanwhile, or are gone. It ends none if the entry was appended in another term than its proposer's.
     /// </summary>
     public static Decision Expire(LeaseExpireCommand expire, StagedView state, bool wantsResult)
@@ -90,7 +91,10 @@ internal static class LeaseRule
         IReadOnlyList<long> ids = IsOfTerm(expire, state) ? expire.Ids : [];
         for (int i = 0; i < ids.Count; i++)
         {
-            if (state.Leases.TryFind(ids[i], out Lease lease) && MayEnd(lease, state))
+            if (
+                state.Leases.TryFind(ids[i], out Lease lease)
+                && (MayEnd(lease, state) || IsStillSilent(expire, i, lease))
+            )
             {
                 due.Add(lease);
             }
@@ -104,6 +108,9 @@ internal static class LeaseRule
     }
 
     private static bool IsOfTerm(LeaseExpireCommand expire, StagedView state) => expire.Term == state.Term;
+
+    private static bool IsStillSilent(LeaseExpireCommand expire, int place, in Lease lease) =>
+        expire.SilentExpiries.Count > 0 && expire.SilentExpiries[place] == lease.Expiry;
 
     private static bool MayEnd(in Lease lease, StagedView state) => lease.IsDue(state.ClusterTime);
 }

@@ -41,6 +41,7 @@ internal sealed class Claimer(WorkerParts worker)
         try
         {
             WorkerLease.Registration self = await worker.Lease.ForClaimAsync(token).ConfigureAwait(false);
+            self.Heartbeat?.NoteClaim();
             DateTimeOffset now = worker.Store.Time.GetUtcNow();
             List<JobRecord> begun = taken.Jobs.ConvertAll(one =>
                 one.Job.Record.Begun(self.Name, worker.Id, one.Slot, now)

@@ -1,6 +1,7 @@
 using DotNext.Threading;
 using Loom.Store.Locks;
 using Loom.Store.Model;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Jobs;
@@ -48,7 +49,8 @@ internal sealed class JobWorker : IAsyncDisposable
 
     public JobWorker(ILoomStore store, JobQueue queue, JobWorkerOptions options)
     {
-        WorkerLease lease = new(store, queue.Keys, options);
+        ILogger log = options.LoggerFactory?.CreateLogger(JobLog.Category) ?? NullLogger.Instance;
+        WorkerLease lease = new(store, queue.Keys, options, () => Parts!.View.HasBusyJobs, log);
         Parts = new WorkerParts(
             store,
             queue,
@@ -56,7 +58,7 @@ internal sealed class JobWorker : IAsyncDisposable
             new QueueView(queue.Keys, lease.WorkerId, options.Kinds),
             lease,
             new RunningHooks(HooksAtOnce, HookStopTimeout, stop.Token),
-            options.LoggerFactory?.CreateLogger(JobLog.Category) ?? NullLogger.Instance
+            log
         );
         claimer = new Claimer(Parts);
         Watch = new QueueWatch(store, queue, Parts.View);

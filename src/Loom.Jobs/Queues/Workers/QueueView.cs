@@ -57,6 +57,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     /// </summary>
     public DateTimeOffset? FirstTimer => Locked(() => firstTimer);
 
+    /// <summary>Whether this worker is claiming, running or ending any job.</summary>
+    public bool HasBusyJobs => Locked(() => busy.Count > 0);
+
     /// <summary>Returns whether this worker is claiming, running or ending a job.</summary>
     public bool IsBusy(string id) => Locked(() => busy.ContainsKey(id));
 

@@ -2,6 +2,8 @@ using System.Reflection;
 using System.Text.Json;
 using DotNext.Threading;
 using Loom.Store.Locks;
+using Loom.Store.Model;
+using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
@@ -13,11 +15,20 @@ namespace Loom.Jobs;
 /// its jobs over. So one renewal keeps all claims of a worker.</para>
 /// <para>If the lease is lost, the key is put under a new lease before the old one is revoked. So an outage of the
 /// quorum does not look like the death of the worker, and does not count against its jobs (rule J4).</para>
+/// <para>While the worker holds jobs, <see cref="WorkerHeartbeat"/> lets the leader notice its death before the TTL has
+/// passed.</para>
 /// </remarks>
-internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptions options) : IAsyncDisposable
+internal sealed class WorkerLease(
+    ILoomStore store,
+    JobKeys keys,
+    JobWorkerOptions options,
+    Func<bool> isBusy,
+    ILogger log
+) : IAsyncDisposable
 {
     private readonly AsyncLock turn = AsyncLock.Exclusive();
     private readonly AsyncStateTracker lost = new();
+    private readonly HeartbeatBackoff backoff = new();
     private volatile Registration? current;
     private bool isDisposed;
 
@@ -119,7 +130,7 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
             await store
                 .PutAsync(new PutOperation(keys.WorkerKey(WorkerId), value) { Lease = new LeaseId(lease.Id) }, token)
                 .ConfigureAwait(false);
-            return new Registration(lease, self.Name, info.Epoch);
+            return new Registration(lease, self.Name, info.Epoch, HeartbeatOf(lease));
         }
         catch
         {
@@ -128,8 +139,28 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
         }
     }
 
+    /// <summary>Returns the heartbeats for a new lease, or null if the worker relies on its TTL alone.</summary>
+    private WorkerHeartbeat? HeartbeatOf(RenewedLease lease)
+    {
+        // Heartbeats count real time, so a store with a test's clock has none.
+        if (store.Time is not StoreTime || options.EffectiveSilenceTimeout is not { } timeout)
+        {
+            return null;
+        }
+
+        // A worker that is back so soon was only slow. After a longer outage, it would have lost its lease anyway.
+        TimeSpan now = WorkerHeartbeat.Now;
+        if (now - current?.Heartbeat?.SilentSince < options.LeaseTimeToLive + timeout)
+        {
+            TimeSpan pause = backoff.NoteFalseAlarm(now);
+            log.HeartbeatsMissed(keys.Queue, timeout, pause);
+        }
+
+        return new WorkerHeartbeat(store, lease, timeout, backoff.Until, isBusy);
+    }
+
     /// <summary>
     /// One lease of the worker, with the worker's name and the cluster's epoch at the time of its grant.
     /// </summary>
-    public sealed record Registration(RenewedLease Lease, string Name, long Epoch);
+    public sealed record Registration(RenewedLease Lease, string Name, long Epoch, WorkerHeartbeat? Heartbeat);
 }
