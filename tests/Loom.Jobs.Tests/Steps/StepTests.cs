@@ -95,7 +95,7 @@ public sealed class StepTests
         queue["main"] = job =>
             job.StepAsync("poison", ct => Task.Delay(Interlocked.Increment(ref begun) > 0 ? -1 : 0, ct));
         await queue.EnqueueAsync(new() { MaxAttempts = 2 });
-        for (int death = 1; death <= 3; death++)
+        for (int death = 1; death <= 4; death++)
         {
             StepQueue.Worker worker = queue.Start();
             await Wait.UntilAsync(async () =>
