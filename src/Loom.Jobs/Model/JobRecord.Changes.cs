@@ -49,7 +49,7 @@ internal sealed partial record JobRecord
     public bool AwaitsUndo => State == JobState.Dead && (HasUndo || EndsAs is not null);
 
     /// <summary>
-    /// When a delayed or suspended job must move from <see cref="JobKeys.Parked"/> to the ready jobs that workers
+    /// When a delayed or suspended job must move from <see cref="JobKeys.Later"/> to the ready jobs that workers
     /// watch, or null if only a signal or a child can wake it.
     /// </summary>
     public DateTimeOffset? ReleaseAt
@@ -72,18 +72,26 @@ internal sealed partial record JobRecord
     /// </summary>
     private bool IsReleasedOnTime => WaitsFor is not null || (OrderKey is not null && Turn == 0);
 
+    public bool IsParked => State == JobState.Waiting && Unread is not null;
+
+    /// <summary>The state that callers see, and by which they filter.</summary>
+    public JobState ShownState => IsParked ? JobState.Parked : State;
+
+    /// <summary>Whether a sender may append a signal to the job without changing its record.</summary>
+    public bool IsMailboxOpen => HasMailbox && IsOpen && EndsAs is null;
+
     public static string Cut(string text, int maxLength = MaxErrorLength) =>
         text.Length <= maxLength ? text : text[..maxLength];
 
     /// <summary>
-    /// Returns whether the job is not due soon, and so is stored under <see cref="JobKeys.Parked"/>, which workers do
+    /// Returns whether the job is not due soon, and so is stored under <see cref="JobKeys.Later"/>, which workers do
     /// not watch.
     /// </summary>
     /// <remarks>
     /// A job that has joined the jobs of its order key may move there only if it has run. It is then the first of them,
     /// and a mark can hold its place (rule J7).
     /// </remarks>
-    public bool IsParked(DateTimeOffset now) =>
+    public bool IsDueLater(DateTimeOffset now) =>
         State == JobState.Waiting
         && DueAt - now > (IsReleasedOnTime ? TimeSpan.Zero : 2 * ReleaseLeadTime)
         && this is not { OrderKey: not null, Turn: > 0, Worker: null };
@@ -204,6 +212,8 @@ internal sealed partial record JobRecord
     /// </summary>
     public JobRecord WithStepFailure(string error, DateTimeOffset now) => Noted(error, now) with { Error = Cut(error) };
 
+    public JobRecord WithMailbox() => this with { HasMailbox = true, HasJournal = true };
+
     public JobRecord StoppedByParent() => Stopping(JobState.Cancelled) with { IsStoppedByParent = true };
 
     /// <summary>
@@ -297,17 +307,21 @@ internal sealed partial record JobRecord
         {
             State = JobState.Waiting,
             Round = Round + 1,
-            Revival = Round + 1,
+            // The retry of a clean-up must not also retry the failure that it cleans up after.
+            Revival = UndoError is null ? Round + 1 : Revival,
             Attempts = 0,
             Turn = 0,
             Suspects = null,
             Causes = null,
+            UndoError = EndsAs is null ? null : UndoError,
             IsStoppedByParent = false,
             Termination = EndsAs is null ? JobTermination.None : Termination,
             DueAt = null,
             WokenAt = now,
             DeadlineAt = DeadlineAt > now ? DeadlineAt : now + TimeAllowed,
             EndedAt = null,
+            Unread = null,
+            CheckChildrenAt = null,
             ExpiresAt = null,
         };
 
@@ -334,7 +348,8 @@ internal sealed partial record JobRecord
         {
             Nonce = ended.Nonce,
             Restarts = ended.Restarts + 1,
-            Signals = ended.Signals,
+            CreatedAt = ended.CreatedAt,
+            WokenAt = CreatedAt,
         };
 
     private static string FirstLine(string? text) =>

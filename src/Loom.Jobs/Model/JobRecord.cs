@@ -1,4 +1,6 @@
+using System.Security.Cryptography;
 using System.Text.Json;
+using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
@@ -16,6 +18,7 @@ internal sealed partial record JobRecord
     /// <summary>The due time of a job that only a signal or a child can wake.</summary>
     public static readonly DateTimeOffset Never = DateTimeOffset.MaxValue;
 
+    /// <summary>The job's state. A parked job is Waiting here, because workers may claim it (see <see cref="ShownState"/>).</summary>
     public JobState State { get; set; }
 
     /// <summary>The name that chooses the handler, or null if the stored bytes could not be read.</summary>
@@ -116,7 +119,7 @@ internal sealed partial record JobRecord
     /// <inheritdoc cref="StepRecord.Causes"/>
     public string? Causes { get; set; }
 
-    /// <summary>Why an undo has failed for good, or null if none has.</summary>
+    /// <summary>Why an undo or a clean-up has failed for good, or null if none has.</summary>
     public string? UndoError { get; set; }
 
     /// <summary>
@@ -125,14 +128,27 @@ internal sealed partial record JobRecord
     /// </summary>
     public string? Unread { get; set; }
 
-    /// <summary>How many signals were sent to the job. This is also the number of its last signal.</summary>
-    public long Signals { get; set; }
+    /// <summary>
+    /// Whether the job may have signals. Its first signal sets this, so that a job without any pays nothing for them.
+    /// </summary>
+    public bool HasMailbox { get; set; }
 
     /// <summary>The version of the workflow that last suspended the job.</summary>
     public int Version { get; set; }
 
+    /// <summary>
+    /// The version of the workflow that has last started the job again with an empty journal. No older one may run it.
+    /// </summary>
+    public int MinVersion { get; set; }
+
     /// <summary>When a worker last claimed the job.</summary>
     public DateTimeOffset? ClaimedAt { get; set; }
+
+    /// <summary>
+    /// When a worker must check whether the children of this stopped job still have workers, or null if the job waits
+    /// for none (see <see cref="StrandedChildren"/>).
+    /// </summary>
+    public DateTimeOffset? CheckChildrenAt { get; set; }
 
     public JobTermination Termination { get; set; }
 
@@ -141,8 +157,8 @@ internal sealed partial record JobRecord
 
     /// <summary>
     /// The stop keys of all ancestors (see <see cref="JobKeys.StopKeyOf"/>), one in each line. No worker starts the job
-    /// while one of these keys exists (rule J13). It is null if the job is not a child, or if a stopped parent has
-    /// called it to clean up.
+    /// while one of these keys exists (rule J13). It is null if the job is not a child, or if its parent has
+    /// called it in a clean-up.
     /// </summary>
     public string? StopKeys { get; set; }
 
@@ -238,12 +254,18 @@ internal sealed partial record JobRecord
 
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
+    /// <summary>
+    /// Returns a hash of the job's identity and <paramref name="part"/>. It is the same in each attempt and replay,
+    /// also after a restore from a backup, and changes when the job restarts from the top.
+    /// </summary>
+    public byte[] HashOf(string id, string part) => SHA256.HashData(KeyText.Bytes($"{Nonce} {Restarts} {id}\t{part}"));
+
     public JobInfo ToInfo(string queue, string id) =>
         new()
         {
             Queue = queue,
             Id = id,
-            State = State,
+            State = ShownState,
             Kind = Kind,
             OrderKey = OrderKey,
             ConcurrencyKey = ConcurrencyKey,
@@ -259,7 +281,6 @@ internal sealed partial record JobRecord
             WaitDescription = DueAt is null ? null : WaitsFor,
             EndsAs = EndsAs,
             IsUndone = IsUndone,
-            IsParked = Unread is not null && IsOpen,
             Worker = Worker,
             Error = ErrorToShow(),
             Failures = ReadFailures(),
@@ -318,23 +339,27 @@ internal sealed partial record JobRecord
         job.Revival = fields.Of(job.Revival);
         job.SkipsUndoBefore = fields.Of(job.SkipsUndoBefore);
         job.Unread = fields.Of(job.Unread);
-        job.Signals = fields.Of(job.Signals);
+        job.HasMailbox = fields.Of(job.HasMailbox);
         job.Version = fields.Of(job.Version);
+        job.MinVersion = fields.Of(job.MinVersion);
         job.ClaimedAt = fields.Of(job.ClaimedAt);
         job.Termination = (JobTermination)fields.Of((int)job.Termination);
         job.IsStoppedByParent = fields.Of(job.IsStoppedByParent);
         job.StopKeys = fields.Of(job.StopKeys);
+        job.CheckChildrenAt = fields.Of(job.CheckChildrenAt);
         job.Causes = fields.Of(job.Causes);
     }
 
     private string? ErrorToShow()
     {
-        if (Unread is not null && IsOpen)
+        if (IsParked)
         {
             return Unread;
         }
 
-        return UndoError is null ? Error : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
+        return UndoError is null || EndsAs is null
+            ? UndoError ?? Error
+            : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
     }
 
     private JobFailure[] ReadFailures()

@@ -54,7 +54,29 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     /// <summary>Whether the job has changed since the journal was last read, so that it must be read again.</summary>
     public bool IsStale => Entries.Revision < held.ChangedAt;
 
+    /// <summary>
+    /// While the end of a child is held back (<see cref="Replay.HeldBack"/>), a position just before it, after which
+    /// the ends of waits are placed. Otherwise it is null.
+    /// </summary>
+    public StepOrder? WaitsEndAfter { get; set; }
+
     public string ChildId(string name) => held.Id + JobKeys.ChildSeparator + name;
+
+    /// <summary>
+    /// Throws if a recorded child is in another queue, and the workflow's code does not call that kind there. Whoever may
+    /// enqueue here could have forged the entry, so it alone is no reason to enqueue elsewhere (rule J15).
+    /// </summary>
+    public void RequireCalled(StepRecord child, StepCall? call)
+    {
+        string? kind = child.ChildRecord().Kind;
+        bool isCalled = call?.Child is var (queue, job) && queue == child.Queue && job.Record.Kind == kind;
+        if (!isCalled && child.Queue != held.Keys.Queue)
+        {
+            throw new WorkflowFaultException(
+                $"The journal has the {child.Subject} as a '{kind}' in the queue {child.Queue}, but the workflow does not call it so. Nothing was enqueued. Deploy a version that does, or end the job by force without its undos."
+            );
+        }
+    }
 
     public JobKeys KeysOf(StepRecord child) => child.Queue == held.Keys.Queue ? held.Keys : new(child.Queue!);
 
@@ -74,7 +96,9 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     {
         lock (gate)
         {
-            call.Writing ??= new StepOrder(entries.Revision, ++sequence);
+            StepOrder? early = call.HasEffects || call.IsBookkeeping ? null : WaitsEndAfter;
+            sequence = Math.Max(sequence, early?.Sequence ?? 0) + 1;
+            call.Writing ??= new StepOrder(early?.Revision ?? entries.Revision, sequence);
             writing.Add(call.Writing.Value);
         }
 
@@ -121,13 +145,27 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         );
     }
 
+    /// <summary>Marks an entry as withdrawn, so that no replay receives its result, its failure or its cancel.</summary>
+    public Task WithdrawAsync(StepRecord entry) =>
+        WriteStepAsync(entry with { State = JobState.Cancelled, DueAt = null }, null);
+
     /// <summary>
-    /// Marks a recorded cancel as withdrawn, so that the workflow does not receive it again after a retry of the job.
+    /// Records that the job dies because of this call's <see cref="StepCall.Problem"/>, so that a skip applies to this
+    /// call and to no other. Returns the outcome for the job.
     /// </summary>
-    public Task WithdrawCancelAsync() =>
-        entries.Find(StepRecord.CancelKey) is { HasEnded: true } cancel
-            ? WriteStepAsync(cancel with { State = JobState.Cancelled }, null)
-            : Task.CompletedTask;
+    public async Task<RunEnd> ReportAsync(StepCall call)
+    {
+        StepRecord entry = call.NewEntry(version, held.Store.Time.GetUtcNow()) with
+        {
+            Error = JobRecord.Cut(call.Problem!),
+        };
+        await WriteStepAsync(entry, null).ConfigureAwait(false);
+        return RunEnd.UndoFailed(call.Problem!);
+    }
+
+    /// <summary>Returns whether the job has died because of this entry, and a caller has then asked to skip it.</summary>
+    public bool IsSkipped(StepRecord? entry) =>
+        entry is { IsBookkeeping: true, State: JobState.Waiting } && entry.Round + 1 == held.Record.SkipsUndoBefore;
 
     /// <summary>
     /// Writes the journal entry of a step, which only this worker changes, together with the application's own writes
@@ -135,7 +173,12 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     /// </summary>
     public async Task WriteStepAsync(StepRecord entry, Func<LoomTransaction, Task>? commit)
     {
-        entry = entry with { ModRevision = entries.Find(entry.Key)?.ModRevision ?? 0 };
+        long stored = entries.Find(entry.Key)?.ModRevision ?? 0;
+        if (entry.ModRevision != stored)
+        {
+            entry = entry with { ModRevision = stored };
+        }
+
         if (!await WriteAsync(entry, commit: commit).ConfigureAwait(false))
         {
             throw new InvalidOperationException(
@@ -153,6 +196,11 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     /// <exception cref="InvalidOperationException">A child of another parent has the same id.</exception>
     public async Task EnqueueAsync(StepRecord entry, JobRecord child, IEnumerable<Operation> more)
     {
+        if (!ParentLink.Names(child, held.Keys, held.Record) || !child.Next.IsEmpty)
+        {
+            throw StepRecord.Lost(entry.Key);
+        }
+
         JobKeys keys = KeysOf(entry);
         string id = ChildId(entry.Name);
         List<Operation> writes = JobWrites.Move(keys, id, null, child, held.Store.Time.GetUtcNow());
@@ -195,20 +243,27 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         Func<LoomTransaction, Task>? commit = null
     )
     {
-        entry = entry with { Round = held.Record.Round, Worker = held.Record.Worker, WrittenBy = version };
+        entry = entry with
+        {
+            Round = held.Record.Round,
+            Worker = held.Record.Worker,
+            WrittenBy = version,
+            VersionAnswers = entries.VersionAnswers.Text,
+        };
         PutOperation put = steps.Put(entry.Key, entry.ToBytes());
         Compare[] guards = [held.Stands, ModRevision(put.Key) == entry.ModRevision, .. conditions ?? []];
+        Operation[] writes = [put, .. more ?? []];
         TransactionResult? last = null;
         async ValueTask<TransactionResult> Send(Transaction own, CancellationToken _)
         {
-            last = await SendLeavingReserveAsync(entry, guards, [put, .. more ?? []], own).ConfigureAwait(false);
+            last = await SendLeavingReserveAsync(entry, guards, writes, own).ConfigureAwait(false);
             return last;
         }
 
         held.WroteSteps = true;
         if (commit is null)
         {
-            await Send(HeldJob.Nothing, default).ConfigureAwait(false);
+            last = await SendLeavingReserveAsync(entry, guards, writes, HeldJob.Nothing).ConfigureAwait(false);
         }
         else
         {
@@ -262,7 +317,14 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.BacklogFull)
             {
                 held.Worker.IsShortOfSpace = true;
-                if (entry is not ({ Attempts: > 0 } or { Progress.IsEmpty: false }))
+                if (
+                    entry
+                    is not (
+                        { Attempts: > 0, HasEnded: true }
+                        or { Attempts: > 0, DueAt: not null }
+                        or { Progress.IsEmpty: false }
+                    )
+                )
                 {
                     throw new JournalFullException(refusal);
                 }

@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using System.Security.Cryptography;
 using Loom.Store.Locks;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -122,7 +121,7 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public bool HasEnded => phase == Phase.Ended;
 
-    /// <summary>The last revision at which the job or its journal is known to have changed.</summary>
+    /// <summary>The last revision at which the job, its journal or its mailbox is known to have changed.</summary>
     public long ChangedAt => Volatile.Read(ref changedAt);
 
     /// <summary>
@@ -136,6 +135,9 @@ internal sealed class HeldJob : IAsyncDisposable
     /// at once (rule J4).
     /// </summary>
     public Action? Progressed { get; set; }
+
+    /// <summary>The worker's count of running jobs, or null if this job may not give up its place there for a wait.</summary>
+    public WorkerLoad? Load { get; set; }
 
     // Whether this claim may have written to the journal, or saved a progress. Each flag is set before the write,
     // because its response may be lost.
@@ -152,15 +154,11 @@ internal sealed class HeldJob : IAsyncDisposable
     /// <summary>The job's record with the changes that other processes have made since the claim.</summary>
     public JobRecord Newest => stored.Record;
 
-    public long SignalsSent => Newest.Signals;
-
     /// <summary>
     /// The keys that a child of this job gets as its <see cref="JobRecord.StopKeys"/>, so that it does not start while
-    /// this job or an ancestor is being stopped. It is null if this job is already stopped, because a child that cleans
-    /// up must be able to run.
+    /// this job or an ancestor is being stopped. A child in a clean-up gets none.
     /// </summary>
-    public string? StopKeysOfChildren =>
-        Record.EndsAs is null ? $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n') : null;
+    public string StopKeysOfChildren => $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n');
 
     /// <summary>
     /// A reader of the job's queue that is fresh enough to see this worker's claim on the job, and each change of the
@@ -168,14 +166,7 @@ internal sealed class HeldJob : IAsyncDisposable
     /// </summary>
     public JobReads Reads => new(JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(ChangedAt))), Keys);
 
-    /// <summary>
-    /// Returns a hash of the job's identity and <paramref name="part"/>. It is the same in each attempt and replay,
-    /// also after a restore from a backup, and changes when the job restarts from the top.
-    /// </summary>
-    public byte[] HashOf(string part) =>
-        SHA256.HashData(KeyText.Bytes($"{Record.Nonce} {Record.Restarts} {Id}\t{part}"));
-
-    public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(HashOf(part), 0, 16);
+    public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(Record.HashOf(Id, part), 0, 16);
 
     /// <summary>
     /// Updates this worker's copy of the job it holds to the state at a revision. If the job was stopped or the claim
@@ -191,7 +182,12 @@ internal sealed class HeldJob : IAsyncDisposable
                 return;
             }
 
-            if (job?.State != JobState.Running || job.CreateRevision != stored.CreateRevision)
+            // The claim has checked the job's parent, so a record that names another one is not this job (rule J15).
+            if (
+                job?.State != JobState.Running
+                || job.CreateRevision != stored.CreateRevision
+                || !ParentLink.IsSame(job.Record, Record)
+            )
             {
                 NoteLost(isGone: true);
                 return;
@@ -201,11 +197,10 @@ internal sealed class HeldJob : IAsyncDisposable
             stored = job;
             changedAt = revision;
 
-            // A workflow gets time to drain, because some of its steps must finish. WorkflowRun cancels the other steps
-            // sooner.
-            if (stops)
+            // A workflow cancels its steps one by one, because those of a clean-up must finish.
+            if (stops && Changed is null)
             {
-                Cancel(Changed is null ? TimeSpan.Zero : Worker.Options.DrainTimeout);
+                Cancel(TimeSpan.Zero);
             }
         }
 
@@ -398,6 +393,11 @@ internal sealed class HeldJob : IAsyncDisposable
             await Worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
         }
 
+        if (Outcome is not null && written.Record is { State: JobState.Done, HasMailbox: true })
+        {
+            await Store.DroppedErrors.AwaitAsync(LogUnreadSignalsAsync(), "count unread signals").ConfigureAwait(false);
+        }
+
         return written.Result!;
     }
 
@@ -459,8 +459,9 @@ internal sealed class HeldJob : IAsyncDisposable
                 // The caller's writes may enqueue jobs. The condition on the claim shows the replica that a worker
                 // sends them, so they may use the reserved part of the quota (rule J5).
                 Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
+                Compare? signalGuard = known.Record.HasMailbox ? end.SignalGuard?.Invoke(known.Record) : null;
                 (TransactionResult? result, bool inDoubt) = await SendAsync(
-                        guards,
+                        signalGuard is null ? guards : [.. guards, signalGuard],
                         writes,
                         own,
                         BacklogRole.Worker,
@@ -471,6 +472,11 @@ internal sealed class HeldJob : IAsyncDisposable
                 if ((result ?? await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false)) is { } found)
                 {
                     return (found, next);
+                }
+
+                if (signalGuard is not null && !inDoubt && stored.ModRevision == known.ModRevision)
+                {
+                    throw new SignalArrivedException();
                 }
             }
             catch (LoomException refusal)
@@ -509,11 +515,6 @@ internal sealed class HeldJob : IAsyncDisposable
             end = end.IsCompletion ? throw Refusal("was cancelled, or has passed its deadline") : RunEnd.GivenBack;
         }
 
-        if (end.SignalsSeen < known.Record.Signals)
-        {
-            throw new SignalArrivedException();
-        }
-
         JobRecord next = end.Change(
             known.Record with
             {
@@ -524,6 +525,13 @@ internal sealed class HeldJob : IAsyncDisposable
             },
             now
         );
+
+        // The sender that opens a mailbox needs an unchanged record. It might never find one in a workflow that keeps
+        // coming back, so such a workflow opens its mailbox itself.
+        if (end.Outcome == RunEnd.Continues || (end.Outcome == RunEnd.Waits && Waited.WaitsFor is not null))
+        {
+            next = next.WithMailbox();
+        }
 
         // The record may have changed since the workflow read its journal, for example by a signal. The job must then
         // run again at once, and not wait (rule J11).
@@ -568,6 +576,20 @@ internal sealed class HeldJob : IAsyncDisposable
 
         RequireStanding();
         return null;
+    }
+
+    /// <summary>
+    /// Logs how many signals a completed job has not read. Senders do not hold a completion back, so that number is known
+    /// only afterwards.
+    /// </summary>
+    private async Task LogUnreadSignalsAsync()
+    {
+        RangeQuery count = new(Keys.SignalsOf(Record).All) { CountOnly = true, Revision = new(endedAt - 1) };
+        RangeResult unread = await Store.RangeAsync(count, ReadConsistency.AtLeast(new(endedAt))).ConfigureAwait(false);
+        if (unread.TotalCount > 0)
+        {
+            Worker.Log.SignalsUnread(Id, Keys.Queue, (int)unread.TotalCount);
+        }
     }
 
     private FenceLostException Refusal(string why) =>
