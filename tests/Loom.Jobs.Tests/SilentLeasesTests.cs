@@ -3,6 +3,7 @@ using Loom.Store.Commands;
 using Loom.Store.Maintenance;
 using Loom.Store.Rules;
 using Loom.Store.State;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
@@ -62,6 +63,7 @@ internal sealed class SilentLeasesTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_renewal_that_enters_the_log_before_the_eviction_saves_the_lease([Values] bool isRenewed)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
