@@ -29,6 +29,11 @@ internal sealed class WorkflowWalker(WorkflowCode code, SyntaxTree file, Action<
         new NumberedSteps(code).Check,
         new RepeatedNames(code).Check,
         new MisplacedCalls(code).Check,
+        new LostSignals(code).Check,
+        new SkippedCleanUps(code).Check,
+        new StepInputs(code).Check,
+        new EarlyReads(code).Check,
+        new Conditions(code).Check,
     ];
 
     public void VisitFunction(IOperation function)

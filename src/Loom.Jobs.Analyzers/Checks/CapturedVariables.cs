@@ -15,6 +15,8 @@ internal sealed class CapturedVariables(WorkflowCode code)
     private const string InputAdvice =
         "Pass it as the step's input, and use that parameter: job.StepAsync(name, value, (value, ct) => ..., undo: (value, ct) => ...)";
     private const string ResultAdvice = "Take the step's result as a parameter: undo: (result, ct) => ...";
+    private const string ChangeAdvice =
+        "Change it in the workflow, and pass only what the step needs as its input: job.StepAsync(name, queue.Dequeue(), (item, ct) => ...)";
     private const string CopyAdvice = "Copy it into a variable that is declared inside the loop, and use the copy";
 
     public IEnumerable<Diagnostic> Check(IOperation operation)
@@ -27,12 +29,7 @@ internal sealed class CapturedVariables(WorkflowCode code)
         {
             // The read may lie in a method that many steps share, so the finding belongs to the step then.
             IOperation place = operation.Contains(read) ? read : operation;
-            yield return Rules.Captured.At(
-                place,
-                isCertain,
-                read.Syntax.ToString(),
-                IsResultOf(operation, read) ? ResultAdvice : InputAdvice
-            );
+            yield return Rules.Captured.At(place, isCertain, read.Syntax.ToString(), AdviceFor(operation, read));
         }
 
         if (
@@ -54,7 +51,7 @@ internal sealed class CapturedVariables(WorkflowCode code)
         let variable = function.WorkflowVariableOf(use)
         where variable is not null
         let read = WithMembers(use)
-        from write in WritesOf(variable, PathOf(read))
+        from write in WritesOf(PathOf(read))
         where !(IsElement(read) && write is IInvocationOperation { TargetMethod.Name: "Add" })
         where !function.Parts.Contains(write)
         let order = new WriteOrder(code, variable).Of(write, step, function.IsUndo)
@@ -70,13 +67,19 @@ internal sealed class CapturedVariables(WorkflowCode code)
             .Any(write => Overlap(PathOf(write.Target), PathOf(read)))
         && !StepFunction.Of(step, code).Any(one => !one.IsUndo && Mentions(one.Argument, PathOf(read)[0]));
 
-    /// <summary>Widens <c>state</c> to <c>state.Id</c>, because a change of another member does not matter.</summary>
-    public static IOperation WithMembers(IOperation value) =>
-        value.Parent is IFieldReferenceOperation or IPropertyReferenceOperation { Property.IsIndexer: false }
-        && !IsOfDotNet(value.Type)
-        && value.Type is not IArrayTypeSymbol
-            ? WithMembers(value.Parent)
-            : value;
+    /// <summary>Returns whether a step changes a value itself. As an input, only a copy would change.</summary>
+    public bool IsChangedBy(IOperation step, IOperation read) =>
+        StepFunction.Of(step, code).SelectMany(one => one.Parts).Intersect(code.Source.WritesOf(PathOf(read))).Any();
+
+    private string AdviceFor(IOperation step, IOperation read)
+    {
+        if (IsResultOf(step, read))
+        {
+            return ResultAdvice;
+        }
+
+        return IsChangedBy(step, read) ? ChangeAdvice : InputAdvice;
+    }
 
     // A change of a collection need not touch the one element that the step reads.
     private static bool IsSurelyChanged(IOperation read, IOperation write) =>
@@ -86,32 +89,10 @@ internal sealed class CapturedVariables(WorkflowCode code)
         collection.Parent is IArrayElementReferenceOperation or IPropertyReferenceOperation { Property.IsIndexer: true }
         && collection.Parent.ChildOperations.First() == collection;
 
-    private IEnumerable<IOperation> WritesOf(ISymbol variable, List<ISymbol> path) =>
+    private IEnumerable<IOperation> WritesOf(List<ISymbol> path) =>
         code
-            .Source.UsesOf(variable)
-            .SelectMany(use => use.AncestorsInFunction().Prepend(use))
-            .Where(write => PathsChangedBy(write).Any(changed => Overlap(changed, path)))
+            .Source.WritesOf(path)
             .Where(write => !code.RunsOnlyIn(write, FunctionRole.Step, FunctionRole.Undo, FunctionRole.Transaction));
-
-    private IEnumerable<List<ISymbol>> PathsChangedBy(IOperation write)
-    {
-        if (
-            write is IInvocationOperation call
-            && PathOf(call.Instance) is { Count: > 0 } owner
-            && code.Source.BodyOf(call.TargetMethod) is { } body
-        )
-        {
-            return body.Descendants()
-                .Select(one => PathOf(TargetOf(one)))
-                .Where(path => path.FirstOrDefault() is IFieldSymbol or IPropertySymbol)
-                .Select(path => owner.Concat(path).ToList());
-        }
-
-        return [PathOf(TargetOf(write))];
-    }
-
-    private static bool Overlap(List<ISymbol> one, List<ISymbol> other) =>
-        one.Count > 0 && one.Zip(other, AreSame).All(isSame => isSame);
 
     /// <summary>
     /// Returns the counter of a <c>for</c> loop in a function that is kept for later, as in a list of compensations. An

@@ -19,7 +19,7 @@ internal sealed class CatchRules(WorkflowCode code)
             && NameOf(read.Instance?.Type) == "Loom.Jobs.StepFailedException"
         )
         {
-            yield return Rules.WrongCatch.At(read, "TException");
+            yield return Rules.WrongCatch.At(read, CatchFor("TException"));
         }
 
         if (
@@ -36,9 +36,14 @@ internal sealed class CatchRules(WorkflowCode code)
         }
         else if (!IsThrownByJob(clause.ExceptionType) && !code.Reach(attempt.Body).Any(MayThrowItself))
         {
-            yield return Rules.WrongCatch.At(clause, clause.ExceptionType.Name);
+            yield return Rules.WrongCatch.At(clause, CatchFor(clause.ExceptionType.Name));
         }
     }
+
+    private static string CatchFor(string exception) =>
+        exception == nameof(TaskCanceledException)
+            ? "catch (JobCanceledException)"
+            : $"catch (StepFailedException e) when (e.IsCausedBy<{exception}>())";
 
     private bool SwallowsCancel(ICatchClauseOperation clause)
     {

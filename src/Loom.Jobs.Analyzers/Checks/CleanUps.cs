@@ -13,6 +13,8 @@ internal sealed class CleanUps(WorkflowCode code)
 {
     private const string FallbackAdvice =
         " If it is a retry or a fallback, which a cancel should stop, catch only StepFailedException instead.";
+    private const string CancelAdvice =
+        " This catch does not run when a cancel interrupts its try. If the clean-up is due then too, also catch JobCanceledException, or use undo: on the step.";
 
     /// <summary>Reports the first such call of a block, because one fix covers them all.</summary>
     public IEnumerable<Diagnostic> Check(IOperation block)
@@ -27,7 +29,8 @@ internal sealed class CleanUps(WorkflowCode code)
             block is not IConditionalOperation
             && code.Reach(call, IsProtected).Any(IsDurableCall)
             && (!goesOn || CancelCatches.GetsCancel((ICatchClauseOperation)block) == CancelCatches.Answer.Yes);
-        yield return Rules.CleanUp.At(call, isCertain, call.TargetMethod.Name, goesOn ? FallbackAdvice : "");
+        string cancelAdvice = MissesCancel(block) ? CancelAdvice : "";
+        yield return Rules.CleanUp.At(call, isCertain, call.TargetMethod.Name, goesOn ? FallbackAdvice : cancelAdvice);
     }
 
     /// <summary>Returns the calls of a block that need a clean-up around them. Most blocks have none.</summary>
@@ -55,6 +58,10 @@ internal sealed class CleanUps(WorkflowCode code)
             .FirstOrDefault(one => IsThrow(one) || one.PartsInFunction().Any(part => Leaves(part, block)));
         return IsThrow(exit);
     }
+
+    private static bool MissesCancel(IOperation block) =>
+        block is ICatchClauseOperation { Parent: ITryOperation attempt }
+        && attempt.Catches.All(one => CancelCatches.GetsCancel(one) == CancelCatches.Answer.No);
 
     private static bool IsThrow(IOperation? statement) =>
         statement

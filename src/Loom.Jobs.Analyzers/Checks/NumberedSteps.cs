@@ -83,10 +83,6 @@ internal sealed class NumberedSteps(WorkflowCode code)
                 );
     }
 
-    private static bool IsCollection(ITypeSymbol? type) =>
-        type is { SpecialType: not SpecialType.System_String }
-        && type.AllInterfaces.Any(one => one.SpecialType == SpecialType.System_Collections_IEnumerable);
-
     /// <summary>
     /// Returns whether a call is of a method outside of <c>System.*</c> that has no arguments. If that method is
     /// static, it can only have read its result from somewhere.

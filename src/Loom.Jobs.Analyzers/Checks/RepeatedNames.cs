@@ -16,10 +16,12 @@ internal sealed class RepeatedNames(WorkflowCode code)
         if (
             IsJobCall(operation, "StepAsync", "DelayAsync", "CallChildAsync", "NewGuid")
             && ((IInvocationOperation)operation).Argument("name") is { } name
-            && IsRepeated(operation, name, [])
+            && RepeaterOf(operation, name, []) is { } repeater
         )
         {
-            yield return Rules.RepeatedName.At(name);
+            // Such a loop may meet the same item twice, as when a signal is sent again.
+            bool hasRounds = repeater is IWhileLoopOperation or IForLoopOperation;
+            yield return Rules.RepeatedName.At(name, hasRounds ? "the number of the round" : "the item's id");
         }
     }
 
@@ -58,9 +60,10 @@ internal sealed class RepeatedNames(WorkflowCode code)
     }
 
     /// <summary>
-    /// Follows a call outwards through the callers of its helper, and its name through their arguments.
+    /// Returns the loop or function that repeats a call under one name, or null. It follows the call outwards through
+    /// the callers of its helper, and its name through their arguments.
     /// </summary>
-    private bool IsRepeated(IOperation site, IOperation name, HashSet<IOperation> seen)
+    private IOperation? RepeaterOf(IOperation site, IOperation name, HashSet<IOperation> seen)
     {
         IParameterSymbol? parameter = (name as IParameterReferenceOperation)?.Parameter;
         if (
@@ -69,35 +72,37 @@ internal sealed class RepeatedNames(WorkflowCode code)
             || !seen.Add(site)
         )
         {
-            return false;
+            return null;
         }
 
         if (IsCalledForEachItem(site) && site is not IInvocationOperation)
         {
-            return true;
+            return site;
         }
 
-        if (site.Loops().Any(loop => !EndsLoop(site, loop) && !IsGuarded(site, loop)))
+        if (site.Loops().FirstOrDefault(loop => !EndsLoop(site, loop) && !IsGuarded(site, loop)) is { } repeating)
         {
-            return true;
+            return repeating;
         }
 
         IOperation function = site.Function();
         if (IsGuarded(site, function))
         {
-            return false;
+            return null;
         }
 
         if (function is IAnonymousFunctionOperation)
         {
-            return !AreSame(parameter?.ContainingSymbol, function.Method()) && IsRepeated(function, name, seen);
+            return AreSame(parameter?.ContainingSymbol, function.Method()) ? null : RepeaterOf(function, name, seen);
         }
 
         return code.CallersOf(function)
-            .Exists(caller =>
+            .Select(caller =>
                 (parameter is null ? name : (caller as IInvocationOperation)?.Argument(parameter.Name)) is { } passed
-                && IsRepeated(caller, passed, seen)
-            );
+                    ? RepeaterOf(caller, passed, seen)
+                    : null
+            )
+            .FirstOrDefault(one => one is not null);
     }
 
     /// <summary>

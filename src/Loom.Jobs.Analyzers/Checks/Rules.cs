@@ -50,7 +50,7 @@ internal static class Rules
     public static readonly DiagnosticDescriptor StepSetsVariable = Warning(
         7,
         "A step sets a variable of its workflow",
-        "A replay skips this step, so its change of '{0}' is lost then. Return the value from the step."
+        "This step's change of '{0}' is lost, because {1}. Return the value from the step, or make the change in the workflow."
     );
 
     public static readonly DiagnosticDescriptor Leak = Warning(
@@ -68,7 +68,7 @@ internal static class Rules
     public static readonly DiagnosticDescriptor WrongCatch = Warning(
         10,
         "A workflow expects the exception of a step",
-        "A call of the job throws only StepFailedException, without an inner exception. Write: catch (StepFailedException e) when (e.IsCausedBy<{0}>())."
+        "A call of the job throws only StepFailedException, without an inner exception, or JobCanceledException after a cancel. Write: {0}."
     );
 
     public static readonly DiagnosticDescriptor NumberedSteps = Warning(
@@ -140,13 +140,49 @@ internal static class Rules
     public static readonly DiagnosticDescriptor RepeatedName = Warning(
         22,
         "A workflow repeats the name of a call",
-        "This name is the same for each round or item, but it identifies one call of the job. Put the item's id or the number of the round into it."
+        "This name is the same for each round or item, but it identifies one call of the job. Put {0} into it."
     );
 
     public static readonly DiagnosticDescriptor Misplaced = Error(
         23,
         "A function makes a call that it must not make",
         "{0} cannot be called in {1}. {2}."
+    );
+
+    public static readonly DiagnosticDescriptor LostSignal = Warning(
+        24,
+        "A workflow loses signals that a handler has taken",
+        "A signal that a handler has put into '{0}' during the last await is lost here. {1}."
+    );
+
+    public static readonly DiagnosticDescriptor SkippedCleanUp = Warning(
+        25,
+        "Continuing as new skips a clean-up",
+        "ContinueAsNewAsync never returns, so the finally or await using around it does not clean up. Continue as new after that block."
+    );
+
+    public static readonly DiagnosticDescriptor UndoGetsInput = Warning(
+        26,
+        "An undo may take the step's input for its result",
+        "'{0}' gets the input of the step, not its result. For the result, write undo: (input, result, ct) => Refund(result). For the input, write a lambda that names it as the step's function does."
+    );
+
+    public static readonly DiagnosticDescriptor EarlyRead = Warning(
+        27,
+        "A workflow reads the state of a handler too early",
+        "A handler runs only during an await, so '{0}' does not show earlier signals yet. To get them, first ask for the state with await job.WaitUntilAsync(name, () => ..., TimeSpan.Zero)."
+    );
+
+    public static readonly DiagnosticDescriptor TimeInCondition = Warning(
+        28,
+        "A condition reads the time",
+        "The passing of time does not wake a condition that reads job.UtcNow. Pass a timeout: job.WaitUntilAsync(name, condition, end - job.UtcNow)."
+    );
+
+    public static readonly DiagnosticDescriptor IgnoredTimeout = Warning(
+        29,
+        "A workflow ignores the timeout of a wait",
+        "After its timeout this wait returns false, and the job goes on as if the condition were true. Test the result, or discard it with '_ = await' if both outcomes are fine."
     );
 
     public static ImmutableArray<DiagnosticDescriptor> All =>
@@ -174,6 +210,12 @@ internal static class Rules
             OwnFanOut,
             RepeatedName,
             Misplaced,
+            LostSignal,
+            SkippedCleanUp,
+            UndoGetsInput,
+            EarlyRead,
+            TimeInCondition,
+            IgnoredTimeout,
         ];
 
     public static Diagnostic At(this DiagnosticDescriptor rule, IOperation place, params string[] arguments) =>

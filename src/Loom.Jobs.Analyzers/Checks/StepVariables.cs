@@ -23,7 +23,7 @@ internal sealed class StepVariables(WorkflowCode code)
                     && code.Source.UsesOf(variable).Exists(use => IsOtherCode(use, step))
                 )
                 {
-                    yield return Rules.StepSetsVariable.At(write, variable.Name);
+                    yield return Rules.StepSetsVariable.At(write, variable.Name, "a replay skips the step");
                 }
             }
         }

@@ -38,7 +38,11 @@ internal sealed class WriteOrder(WorkflowCode code, ISymbol variable)
         }
 
         List<(IOperation Site, IOperation Via)> writes = [.. SitesOf(write, write, [])];
-        if (writes.Exists(one => code.RoleOf(one.Via) == FunctionRole.SignalHandler && IsListening(one.Site, step)))
+        if (
+            writes.Exists(one =>
+                code.RoleOf(one.Via) == FunctionRole.SignalHandler && HandlerState.IsListening(one.Site, step)
+            )
+        )
         {
             return Timing.Later;
         }
@@ -121,20 +125,6 @@ internal sealed class WriteOrder(WorkflowCode code, ISymbol variable)
             .SelectMany(use => use.AncestorsInFunction())
             .FirstOrDefault(one => one is IAwaitOperation or IReturnOperation);
         return direct ?? uses.LastOrDefault();
-    }
-
-    /// <summary>
-    /// Returns whether a handler may still get signals at a step, because no <c>using</c> has ended it before.
-    /// </summary>
-    private static bool IsListening(IOperation registration, IOperation step)
-    {
-        IOperation? scope = registration.Statement() switch
-        {
-            IUsingOperation block => block,
-            IUsingDeclarationOperation line => line.Parent,
-            _ => null,
-        };
-        return scope is null || scope.Root() != step.Root() || scope.Contains(step);
     }
 
     /// <summary>

@@ -76,6 +76,32 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
         return initial.Concat(assigned).OfType<IOperation>().Select(one => one.Unwrapped());
     }
 
+    /// <summary>Returns the operations that change the value at a path, or a part of it.</summary>
+    public IEnumerable<IOperation> WritesOf(List<ISymbol> path) =>
+        UsesOf(path[0])
+            .SelectMany(use => use.AncestorsInFunction().Prepend(use))
+            .Where(write => PathsChangedBy(write).Any(changed => Overlap(changed, path)));
+
+    /// <summary>Returns what an operation changes, also through a method of an object of the project.</summary>
+    public IEnumerable<List<ISymbol>> PathsChangedBy(IOperation write)
+    {
+        (IOperation? instance, IMethodSymbol? method) = write switch
+        {
+            IInvocationOperation call => (call.Instance, call.TargetMethod),
+            IMethodReferenceOperation group => (group.Instance, group.Method),
+            _ => (null, null),
+        };
+        if (PathOf(instance) is { Count: > 0 } owner && BodyOf(method) is { } body)
+        {
+            return body.Descendants()
+                .Select(one => PathOf(TargetOf(one)))
+                .Where(path => path.FirstOrDefault() is IFieldSymbol or IPropertySymbol)
+                .Select(path => owner.Concat(path).ToList());
+        }
+
+        return [PathOf(TargetOf(write))];
+    }
+
     private static ISymbol? NamedBy(IOperation use) =>
         (use as IInvocationOperation)?.TargetMethod ?? (use as IMemberReferenceOperation)?.Member ?? SymbolOf(use);
 

@@ -98,6 +98,28 @@ internal static class Variables
                 ?.Initializer?.Value.Unwrapped()
             : value;
 
+    /// <summary>Widens <c>state</c> to <c>state.Id</c>, because a change of another member does not matter.</summary>
+    public static IOperation WithMembers(IOperation value) =>
+        value.Parent is IFieldReferenceOperation or IPropertyReferenceOperation { Property.IsIndexer: false }
+        && !WorkflowApi.IsOfDotNet(value.Type)
+        && value.Type is not IArrayTypeSymbol
+            ? WithMembers(value.Parent)
+            : value;
+
+    /// <summary>Returns whether two paths lead to the same value, or one to a part of the other.</summary>
+    public static bool Overlap(List<ISymbol> one, List<ISymbol> other) =>
+        one.Count > 0 && one.Zip(other, AreSame).All(isSame => isSame);
+
+    /// <summary>Returns whether an expression looks at the value at a path, and does not only change it.</summary>
+    public static bool Reads(IOperation use, List<ISymbol> path)
+    {
+        IOperation value = WithMembers(use);
+        bool isOnlyChanged =
+            value.Parent is { Parent: IExpressionStatementOperation or IDelegateCreationOperation } write
+            && TargetOf(write) == value;
+        return SymbolOf(use) is not null && Overlap(PathOf(value), path) && !isOnlyChanged;
+    }
+
     public static bool Mentions(IOperation code, ISymbol? variable) =>
         code.DescendantsAndSelf().Any(one => AreSame(SymbolOf(one), variable));
 

@@ -52,6 +52,10 @@ internal static class WorkflowApi
     public static bool IsTask(ITypeSymbol? type) =>
         NameOf(type) is "System.Threading.Tasks.Task" or "System.Threading.Tasks.ValueTask";
 
+    public static bool IsCollection(ITypeSymbol? type) =>
+        type is { SpecialType: not SpecialType.System_String }
+        && type.AllInterfaces.Any(one => one.SpecialType == SpecialType.System_Collections_IEnumerable);
+
     public static bool IsAwaitable(ITypeSymbol? type) =>
         IsTask(type) || NameOf(type) == "System.Collections.Generic.IAsyncEnumerable";
 }

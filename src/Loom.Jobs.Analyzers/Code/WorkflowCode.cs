@@ -91,6 +91,19 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
     public List<IOperation> CallersOf(IOperation function) =>
         function.Method() is { } method && !IsEntry(method) ? source.UsesOf(method) : [];
 
+    /// <summary>Returns an operation, the calls of its helper, the calls of their helpers, and so on.</summary>
+    public List<IOperation> CallsLeadingTo(IOperation operation)
+    {
+        List<IOperation> sites = [operation];
+        for (int next = 0; next < sites.Count; next++)
+        {
+            List<IOperation> callers = [.. CallersOf(sites[next].Function()).Except(sites)];
+            sites.AddRange(callers);
+        }
+
+        return sites;
+    }
+
     /// <summary>Returns whether a method is the one with which Loom starts a workflow.</summary>
     public static bool IsEntry(IMethodSymbol method) =>
         (method.ExplicitInterfaceImplementations.FirstOrDefault() ?? method).Name == "RunAsync"

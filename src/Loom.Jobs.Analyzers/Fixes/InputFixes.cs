@@ -47,7 +47,10 @@ internal static class InputFixes
             !reads.Contains(site.Operation)
             || !functions.TrueForAll(one => one.Syntax is LambdaExpressionSyntax)
             || reads.Exists(read =>
-                !step.Contains(read) || !IsPlainData(read.Type!, depth: 0) || captures.IsResultOf(step, read)
+                !step.Contains(read)
+                || !IsPlainData(read.Type!, depth: 0)
+                || captures.IsResultOf(step, read)
+                || captures.IsChangedBy(step, read)
             )
         )
         {
@@ -153,7 +156,7 @@ internal static class InputFixes
             .SelectMany(function =>
                 function.Descendants().Where(one => SymbolOf(one) is { } variable && !IsDeclaredIn(variable, function))
             )
-            .Select(CapturedVariables.WithMembers);
+            .Select(WithMembers);
         foreach (SyntaxNode read in reads.Select(one => one.Syntax).Where(one => values.Contains(one.ToString())))
         {
             fix.Replace(read, replacement(read.ToString()));

@@ -98,4 +98,19 @@ internal sealed class CleanUpTests
     [TestCase("try { job.SetResult((int)(object)await PayAsync(job)); } catch (InvalidCastException) { }")]
     public async Task Right_code_gets_no_finding(string body) =>
         Assert.That(await Snippet.Of(body).AnalyzeAsync(), Is.Empty);
+
+    [TestCase("warning 25", "await using Held held = new(job); await job.ContinueAsNewAsync(order);")]
+    [TestCase(
+        "warning 25",
+        "await using (new Held(job)) { await Next(); } Task Next() => job.ContinueAsNewAsync(order);"
+    )]
+    [TestCase("", "await using (new Held(job)) { await PayAsync(job); } await job.ContinueAsNewAsync(order);")]
+    [TestCase("", """try { await job.ContinueAsNewAsync(order); } finally { job.Logger.LogInformation("end"); }""")]
+    public async Task Continuing_as_new_must_not_skip_a_clean_up(string findings, string body)
+    {
+        const string Held =
+            """class Held(WorkflowContext job) : IAsyncDisposable { public async ValueTask DisposeAsync() => await job.CleanUpAsync("free", () => Task.CompletedTask); }""";
+
+        Assert.That(await Snippet.Of(body, otherFile: Held).FindingsAsync(), Is.EqualTo(findings));
+    }
 }

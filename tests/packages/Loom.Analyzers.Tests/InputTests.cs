@@ -38,7 +38,7 @@ internal sealed class InputTests
     )]
     [TestCase(
         "error 15",
-        """List<Message> all = []; job.OnSignal<Message>(all.Add); await job.StepAsync("count", _ => shop.DoAsync($"{all.Count}"));""",
+        """List<Message> all = []; job.OnSignal<Message>(all.Add); await job.WaitUntilAsync("earlier", () => all.Count > 0, TimeSpan.Zero); await job.StepAsync("count", _ => shop.DoAsync($"{all.Count}"));""",
         "down 0; start; send a; up 0; hours 1 => Done: 0"
     )]
     [TestCase(
@@ -147,11 +147,55 @@ internal sealed class InputTests
         """Approval a = null; job.OnSignal<Approval>(m => a ??= m); await job.WaitUntilAsync("w", () => a != null); await job.StepAsync("a", _ => shop.DoAsync(a.By));"""
     )]
     [TestCase(
-        """Queue<string> q = []; job.OnSignal<Message>(m => q.Enqueue(m.Text)); while (q.TryDequeue(out var x)) await job.StepAsync(x, _ => shop.DoAsync(x), undo: _ => shop.DoAsync(x));"""
+        """Queue<string> q = []; job.OnSignal<Message>(m => q.Enqueue(m.Text)); await job.DelayAsync("pause", Hour); while (q.TryDequeue(out var x)) await job.StepAsync(x, _ => shop.DoAsync(x), undo: _ => shop.DoAsync(x));"""
     )]
     [TestCase(
         """int n = 0; await job.RaceAsync("r", async () => { while (true) { n++; await job.StepAsync($"{n}", _ => Task.Delay(n)); } }, () => job.DelayAsync("d", Hour));"""
     )]
     public async Task A_value_that_cannot_differ_gets_no_finding(string body) =>
         Assert.That(await Snippet.Of(body).AnalyzeAsync(), Is.Empty);
+
+    [TestCase(
+        "warning 7",
+        """Mail mail = new(); await job.StepAsync("a", mail, async (m, _) => { m.To = await shop.DoAsync("a"); }); job.SetResult(mail);"""
+    )]
+    [TestCase(
+        "",
+        """Mail mail = new(); await job.StepAsync("a", mail, async (m, _) => { m.To = await shop.DoAsync("a"); });"""
+    )]
+    [TestCase("", """int n = 1; await job.StepAsync("a", n, (m, _) => Task.FromResult(++m)); job.SetResult(n);""")]
+    [TestCase(
+        "warning 26",
+        """await job.StepAsync("a", order.Id, (one, _) => shop.DoAsync(one), undo: bank.ChargeAsync);"""
+    )]
+    [TestCase(
+        "",
+        """await job.StepAsync("a", order.Id, (one, _) => shop.DoAsync(one), undo: (one, _) => shop.DoAsync(one));"""
+    )]
+    [TestCase(
+        "",
+        """await job.StepAsync("a", order.Id, (one, _) => shop.DoAsync(one), undo: (id, _) => shop.DoAsync(id));"""
+    )]
+    [TestCase(
+        "",
+        """await job.StepAsync("a", order.Id, (one, _) => shop.DoAsync(one), undo: (unused, _) => shop.DoAsync("b"));"""
+    )]
+    [TestCase(
+        "",
+        """await job.StepAsync("a", 5, (n, _) => shop.DoAsync("a"), undo: (m, _) => shop.DoAsync($"{m}"));"""
+    )]
+    public async Task An_input_is_neither_the_original_nor_the_result(string findings, string body) =>
+        Assert.That(await Snippet.Of(body).FindingsAsync(), Is.EqualTo(findings));
+
+    [Test]
+    public async Task No_fix_makes_an_input_of_a_queue_that_the_step_changes()
+    {
+        Snippet wrong = Snippet.Of(
+            """Queue<string> inbox = []; job.OnSignal<Message>(one => inbox.Enqueue(one.Text)); await job.StepAsync("a", _ => shop.DoAsync(inbox.Dequeue()));"""
+        );
+
+        Assert.That(await wrong.FindingsAsync(), Is.EqualTo("warning 7, error 15"));
+        Assert.That((await wrong.AnalyzeAsync())[1].ToString(), Does.Contain("Change it in the workflow"));
+        Assert.That(await wrong.OffersAsync(finding: 1), Is.Empty);
+    }
 }

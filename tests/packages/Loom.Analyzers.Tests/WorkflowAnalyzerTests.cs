@@ -169,4 +169,17 @@ internal sealed class WorkflowAnalyzerTests
         Assert.That(await mended.BodyAsync(), Does.Contain(safe));
         Assert.That(await mended.AnalyzeAsync(), Is.Empty);
     }
+
+    [TestCase(
+        "try { await PayAsync(job); } catch (TaskCanceledException) { throw; }",
+        "Write: catch (JobCanceledException)"
+    )]
+    [TestCase(
+        """try { await PayAsync(job); } catch (StepFailedException) { await PayAsync(job, "refund"); throw; }""",
+        "also catch JobCanceledException"
+    )]
+    [TestCase("while (true) { await PayAsync(job); }", "Put the number of the round")]
+    [TestCase("foreach (string item in order.Items) { await PayAsync(job); }", "Put the item's id")]
+    public async Task The_advice_fits_the_code(string body, string advice) =>
+        Assert.That((await Snippet.Of(body).AnalyzeAsync()).Single().ToString(), Does.Contain(advice));
 }

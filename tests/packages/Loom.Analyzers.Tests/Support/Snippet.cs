@@ -101,8 +101,8 @@ internal sealed class Snippet(Document document)
             )
         );
 
-    /// <summary>Returns the result of each fix that is offered for the first finding.</summary>
-    public async Task<List<Snippet>> OffersAsync() => await OffersAsync((await AnalyzeAsync())[0]);
+    /// <summary>Returns the result of each fix that is offered for a finding, by default the first.</summary>
+    public async Task<List<Snippet>> OffersAsync(int finding = 0) => await OffersAsync((await AnalyzeAsync())[finding]);
 
     /// <summary>Takes the first offer for each finding, until the analyzer is silent.</summary>
     public async Task<Snippet> FixAllAsync()
