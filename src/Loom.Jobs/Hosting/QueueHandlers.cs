@@ -43,6 +43,7 @@ internal sealed class QueueHandlers(string queue, string? store = null)
         Checks.ForEach(check => check());
         JobWorkerOptions options = Options.Checked();
         options.Kinds = Kinds;
+        options.WorkflowVersions = Versions;
         options.LoggerFactory ??= services.GetService<ILoggerFactory>();
         options.OnDead = async (job, token) =>
         {

@@ -107,7 +107,7 @@ internal sealed partial record JobRecord
     /// Returns the record of the job as a worker claims it. This counts an attempt, unless the job continues after a
     /// suspension, has passed its deadline, or runs only to be undone.
     /// </summary>
-    public JobRecord Begun(string worker, long workerId, int slot, DateTimeOffset now)
+    public JobRecord Begun(string worker, long workerId, int slot, DateTimeOffset now, int version = 0)
     {
         JobRecord job = Overdue(now);
         return job with
@@ -122,6 +122,7 @@ internal sealed partial record JobRecord
             Worker = worker,
             WorkerId = workerId,
             Slot = slot,
+            ClaimedVersion = version,
         };
     }
 
@@ -333,6 +334,7 @@ internal sealed partial record JobRecord
         this with
         {
             Restarts = Restarts + 1,
+            LostVersion = 0,
             IsUndone = false,
             HasProgress = false,
             HasSteps = false,

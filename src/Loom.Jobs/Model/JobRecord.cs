@@ -147,6 +147,15 @@ internal sealed partial record JobRecord
     /// </summary>
     public int MinVersion { get; set; }
 
+    /// <summary>The version of the workflow in the worker that has last claimed the job, or 0 if that is unknown.</summary>
+    public int ClaimedVersion { get; set; }
+
+    /// <summary>
+    /// The version of the workflow whose worker has died at the present end of the journal, or 0 if none has. It may
+    /// have begun a step that is not recorded, so the next version must take the same path there (rule J12).
+    /// </summary>
+    public int LostVersion { get; set; }
+
     /// <summary>When a worker last claimed the job.</summary>
     public DateTimeOffset? ClaimedAt { get; set; }
 
@@ -348,6 +357,8 @@ internal sealed partial record JobRecord
         job.HasMailbox = fields.Of(job.HasMailbox);
         job.Version = fields.Of(job.Version);
         job.RetryRound = fields.Of(job.RetryRound);
+        job.ClaimedVersion = fields.Of(job.ClaimedVersion);
+        job.LostVersion = fields.Of(job.LostVersion);
         job.MinVersion = fields.Of(job.MinVersion);
         job.ClaimedAt = fields.Of(job.ClaimedAt);
         job.Termination = (JobTermination)fields.Of((int)job.Termination);

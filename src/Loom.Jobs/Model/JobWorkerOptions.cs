@@ -33,6 +33,9 @@ public sealed class JobWorkerOptions
     /// </summary>
     public IReadOnlyCollection<string>? Kinds { get; set; }
 
+    /// <summary>The version of the workflow for each kind. Only the worker of a host knows them before it claims a job.</summary>
+    internal IReadOnlyDictionary<string, int>? WorkflowVersions { get; set; }
+
     /// <summary>
     /// How long one run of a handler may take, for jobs without their own <see cref="JobOptions.Timeout"/>. It is at
     /// most 40 days. By default there is no limit.

@@ -322,7 +322,7 @@ public sealed class CleanUpTests
             }
             finally
             {
-                await job.CleanUpAsync("c", () => throw new JobFailedException("No."));
+                await job.CleanUpAsync("c", () => Task.FromException(new JobFailedException("No.")));
             }
         };
         await queue.BeginAsync();
@@ -349,5 +349,33 @@ public sealed class CleanUpTests
         await queue.BeginAsync();
 
         await queue.ExpectAsync(JobState.Dead, "b", FromHours(1));
+    }
+
+    [Test]
+    public async Task A_clean_up_that_has_acted_on_its_failure_asks_for_a_skip()
+    {
+        await using StepQueue queue = new();
+        queue.Broken.Add("a");
+        queue["main"] = async job =>
+        {
+            await job.CleanUpAsync("c", async () =>
+            {
+                try
+                {
+                    await queue.Fragile(job, "a");
+                }
+                finally
+                {
+                    await queue.Fragile(job, "b");
+                }
+            });
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("Clean up by hand, and skip it"));
+
+        await queue.Jobs.SkipFailedUndoAsync(Id);
+        await queue.ExpectAsync(JobState.Done, "b");
     }
 }

@@ -190,4 +190,30 @@ public sealed class InputTests
 
         await queue.ExpectAsync(JobState.Parked, "");
     }
+
+    [Test]
+    public async Task A_new_version_takes_the_path_of_a_worker_that_has_died_in_an_unrecorded_step()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            string name = queue.Version > 1 && job.IsVersionAtLeast(2) ? "new" : "old";
+            await job.StepAsync(name, async token =>
+            {
+                bool hangs = queue.Version == 1;
+                await queue.Note(name);
+                await Task.Delay(hangs ? Timeout.Infinite : 0, token);
+            });
+            await queue.Step(job, $"{job.IsVersionAtLeast(3)}");
+        };
+        Worker first = queue.Start(options => options.WorkflowVersions = new Dictionary<string, int> { ["main"] = 1 });
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => queue.Notes == "old", "the step runs");
+
+        first.Kill();
+        queue.Version = 3;
+        queue.Start();
+
+        await queue.ExpectAsync(JobState.Done, "old, old, True", FromHours(0.5));
+    }
 }

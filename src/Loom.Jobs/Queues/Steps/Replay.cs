@@ -28,7 +28,6 @@ internal sealed partial class Replay
     private readonly Func<WorkflowContext, Task> workflow;
     private readonly WorkflowScheduler scheduler;
     private readonly Dictionary<string, StepCall> byKey = [];
-    private readonly HashSet<string> dropped = [];
 
     // The keys of the recorded calls that this replay has not made yet.
     private readonly HashSet<string> unasked = [];
@@ -115,13 +114,6 @@ internal sealed partial class Replay
     /// <summary>Whether the workflow's method has returned or thrown, or has asked to continue as new.</summary>
     public bool IsFinished => running is { IsCompleted: true } || Thrown is not null || Context.Successor is not null;
 
-    /// <summary>
-    /// Whether the job's journal has an unfinished step, wait or child at this point of the replay that this version of
-    /// the workflow has dropped with <c>DropStep</c>.
-    /// </summary>
-    public bool HasDroppedOpenCall =>
-        unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
-
     /// <summary>The revision of a child's end whose delivery waits for earlier signals, or null if none does.</summary>
     public long? HeldBack { get; private set; }
 
@@ -136,13 +128,6 @@ internal sealed partial class Replay
     /// called at this point or later.
     /// </summary>
     public bool IsReplaying => Entries.LastAfter?.CompareTo(Delivered) >= 0;
-
-    /// <summary>Returns the error for a job that a newer version of the workflow has run, and otherwise null.</summary>
-    public WorkflowFaultException? Outdated()
-    {
-        int newest = Math.Max(Entries.Version, Job.Record.MinVersion);
-        return newest > Version ? WorkflowFaults.NewerVersion(newest, Version) : null;
-    }
 
     /// <summary>
     /// Starts the workflow if it has not started, and delivers all results that are ready. Returns when the workflow
@@ -200,26 +185,6 @@ internal sealed partial class Replay
     }
 
     /// <summary>
-    /// Returns why the workflow does not follow its journal, or null if it does. It must have made or dropped each
-    /// recorded call, and each call that a race has undone must have lost again.
-    /// </summary>
-    public WorkflowFaultException? Departure()
-    {
-        IEnumerable<StepRecord> missed = unasked
-            .Select(key => Entries.Find(key)!)
-            .Where(entry => !entry.IsBookkeeping && !dropped.Contains(entry.Name));
-        if (missed.MinBy(entry => (entry.After, entry.Key)) is { } first)
-        {
-            return WorkflowFaults.Departs(first, Open.All.FirstOrDefault(call => Entries.Find(call.Key) is null));
-        }
-
-        // The end of a child that is held back may be what has decided the race.
-        return HeldBack is null && undoneByRace.Find(call => !call.Branch.IsLost) is { } undone
-            ? WorkflowFaults.OtherWinner(undone)
-            : null;
-    }
-
-    /// <summary>
     /// Returns the journal entry of the call whose failure has caused an exception of the workflow, or null if there
     /// is none. An exception of the workflow's own counts as its reaction to a failure or a timeout just before.
     /// </summary>
@@ -244,20 +209,6 @@ internal sealed partial class Replay
     /// </summary>
     public bool IsEnd(StepRecord entry) =>
         entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Record.Round);
-
-    /// <summary>
-    /// Notes that this version no longer makes the call with this name, so that its entry in the journal is not an
-    /// error.
-    /// </summary>
-    public void Drop(string name) => dropped.Add(name);
-
-    public bool IsDropped(string name) => dropped.Contains(name);
-
-    /// <summary>
-    /// Returns the version of the workflow that first took this job past the current point of its code. That is the
-    /// running version, unless the journal has later steps, waits or children.
-    /// </summary>
-    public int VersionHere() => IsReplaying ? Entries.VersionAfter(Delivered) : Version;
 
     /// <summary>
     /// Queues the result of a step, a wait or a child for delivery to the workflow, if the journal has one. Otherwise
@@ -326,8 +277,6 @@ internal sealed partial class Replay
         Stop(blocked);
         _ = Task.Run(() => last?.End(null, blocked));
     }
-
-    private bool IsDroppedHere(StepRecord entry) => dropped.Contains(entry.Name) && entry.After == Delivered;
 
     private bool CanDeliver(StepOrder? limit) =>
         fault is null

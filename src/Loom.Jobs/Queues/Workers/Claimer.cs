@@ -44,7 +44,9 @@ internal sealed class Claimer(WorkerParts worker)
             self.Heartbeat?.NoteClaim();
             List<TakenJob> jobs = await CheckParentsAsync(taken.Jobs, token).ConfigureAwait(false);
             DateTimeOffset now = worker.Store.Time.GetUtcNow();
-            List<JobRecord> begun = jobs.ConvertAll(one => one.Job.Record.Begun(self.Name, worker.Id, one.Slot, now));
+            List<JobRecord> begun = jobs.ConvertAll(one =>
+                one.Job.Record.Begun(self.Name, worker.Id, one.Slot, now, VersionOf(one.Job))
+            );
 
             // The caller's token does not cancel this write. A worker that stops must learn which jobs it has claimed,
             // so that it can return them to the queue.
@@ -107,6 +109,8 @@ internal sealed class Claimer(WorkerParts worker)
             }
         }
     }
+
+    private int VersionOf(StoredJob job) => worker.Options.WorkflowVersions?.GetValueOrDefault(job.Record.Kind!) ?? 0;
 
     /// <summary>Returns the jobs as they may be claimed. One with a forged parent is claimed only to end as dead.</summary>
     private async ValueTask<List<TakenJob>> CheckParentsAsync(List<TakenJob> jobs, CancellationToken token)

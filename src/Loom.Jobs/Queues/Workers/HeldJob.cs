@@ -518,6 +518,7 @@ internal sealed class HeldJob : IAsyncDisposable
         JobRecord next = end.Change(
             known.Record with
             {
+                LostVersion = WroteSteps ? 0 : known.Record.LostVersion,
                 Claim = known.CreateRevision,
                 HasSteps = known.Record.HasSteps || WroteSteps,
                 HasProgress = known.Record.HasProgress || WroteProgress,

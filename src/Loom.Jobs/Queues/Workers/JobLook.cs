@@ -216,6 +216,11 @@ internal sealed class JobLook(WorkerParts worker)
             // A job that has worked for so long does not crash its process at once, so it did not kill the earlier
             // workers.
             string[] suspects = hasProgressed && now - record.ClaimedAt > ClearsSuspicionAfter ? [] : dead;
+            if (hasProgressed || running.LostVersion == 0)
+            {
+                running = running with { LostVersion = running.ClaimedVersion };
+            }
+
             JobRecord free =
                 record.WorkerId == worker.Id
                     ? running.GivenBack()
