@@ -40,7 +40,8 @@ public sealed class CleanUpTests
 
         isDown = false;
 
-        await queue.ExpectAsync(end, "withdraw, refund", FromHours(3));
+        JobInfo ended = await queue.ExpectAsync(end, "withdraw, refund", FromHours(3));
+        Assert.That(ended.Error ?? "", Does.Not.Contain("refund"));
     }
 
     [Test]
@@ -334,7 +335,7 @@ public sealed class CleanUpTests
     }
 
     [Test]
-    public async Task A_failed_clean_up_lets_another_one_finish()
+    public async Task A_failed_clean_up_is_reported_while_another_one_waits()
     {
         await using StepQueue queue = new();
         queue.Broken.Add("a");
@@ -348,7 +349,9 @@ public sealed class CleanUpTests
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(JobState.Dead, "b", FromHours(1));
+        await queue.ExpectAsync(JobState.Dead, "");
+        await queue.Jobs.SkipFailedUndoAsync(Id);
+        await queue.ExpectAsync(JobState.Done, "b", FromHours(1));
     }
 
     [Test]

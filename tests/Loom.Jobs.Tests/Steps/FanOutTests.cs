@@ -83,4 +83,21 @@ public sealed class FanOutTests
         await queue.Jobs.CancelAsync(Id);
         await queue.ExpectAsync(JobState.Cancelled, "a, b, undo b, undo a");
     }
+
+    [Test]
+    public async Task A_parent_stops_the_children_that_are_queued_for_its_own_worker()
+    {
+        await using StepQueue queue = new();
+        int begun = 0;
+        queue.Plain("child", (_, _) => ++begun == 5 ? throw new JobFailedException("No.") : Task.CompletedTask);
+        queue["main"] = async job =>
+        {
+            await job.FanOutAsync("all", Enumerable.Range(0, 400), i => job.CallChildAsync($"{i}", i, Of("child")));
+        };
+        queue.Start(options => options.MaxConcurrency = 1);
+        await queue.EnqueueAsync();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Dead));
+        Assert.That(begun, Is.LessThan(200), "only the few that are claimed before the parent is woken");
+    }
 }

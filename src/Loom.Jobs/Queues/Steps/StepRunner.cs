@@ -26,6 +26,9 @@ internal sealed class StepRunner(JobContext job, Journal journal)
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
+    /// <summary>Returns the words by which <see cref="LastError"/> names a step or an undo.</summary>
+    public static string FailureOf(string what, string name) => $"of the {what} '{name}' has failed";
+
     /// <summary>Runs one attempt of a step, and records its result, its next attempt or its final failure.</summary>
     /// <param name="call">The step.</param>
     /// <param name="before">The step's entry before this attempt. It may not be stored yet.</param>
@@ -294,7 +297,7 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         string error = JobRecord.Cut(
             exception is JobFailedException { InnerException: null } ? exception.Message : exception.ToString()
         );
-        LastError = $"Attempt {number} of the {what} '{attempt.Name}' has failed: {error}";
+        LastError = $"Attempt {number} {FailureOf(what, attempt.Name)}: {error}";
         return (error, held.Worker.RetryAt(info, exception));
     }
 }

@@ -66,14 +66,21 @@ internal sealed partial class WorkflowRun
 
         // The loser of a race and a child that has undone itself do not count, because they leave the other steps of
         // the job as they were.
-        return EndWith(
-            RunEnd.Undone(journal.Entries.All.Exists(entry => entry is { HasBegunUndo: true, IsLost: false }))
+        List<StepRecord> all = journal.Entries.All;
+        RunEnd undone = RunEnd.Undone(all.Exists(entry => entry is { HasBegunUndo: true, IsLost: false }));
+
+        // A cancel leaves the job's last error. That must not say that a refund has failed, if it has succeeded since.
+        bool isErrorStale = all.Exists(entry =>
+            entry is { State: JobState.Done, Kind: JobStepKind.Step }
+            && Record.Error?.Contains(StepRunner.FailureOf("step", entry.Name), StringComparison.Ordinal) == true
         );
+        return EndWith(isErrorStale ? undone.Then(static (record, _) => record with { Error = null }) : undone);
     }
 
     /// <summary>
     /// Decides what happens to a job whose clean-up, or whose undo of a race, has failed. Unless a caller has retried it
-    /// since, the job is dead as soon as its other clean-ups have no more work.
+    /// since, the job is dead as soon as its other clean-ups have no more work. Their waits may last for days, and
+    /// must not hold the alert back.
     /// </summary>
     private async Task<State> ReportProblemAsync()
     {
@@ -84,9 +91,7 @@ internal sealed partial class WorkflowRun
 
         if (
             replay.Open.All.Any(call =>
-                call
-                    is { OutlastsCancel: true, Problem: null }
-                        and { Kind: not (JobStepKind.Signal or JobStepKind.Condition) }
+                call is { OutlastsCancel: true, Problem: null } and ({ HasEffects: true } or { IsBookkeeping: true })
             )
         )
         {

@@ -73,9 +73,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             isLoaded = true;
 
             // If the handler may have to be abandoned, run it on another thread, because it may block.
-            Task running = stop.Abandoned.CanBeCanceled
-                ? Task.Run(() => handler(job, held.Token), CancellationToken.None)
-                : handler(job, held.Token);
+            Task running = stop.Abandoned.CanBeCanceled ? Task.Run(StartAsync, CancellationToken.None) : StartAsync();
             await WaitAsync(running).ConfigureAwait(false);
             return null;
         }
@@ -92,6 +90,9 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
                 ? new TimeoutException($"The attempt took longer than its time limit of {limit}.", thrown)
                 : thrown;
         }
+
+        // A busy pool may get here only after the worker has lost the job.
+        Task StartAsync() => held.IsLost ? throw new OperationCanceledException(held.Token) : handler(job, held.Token);
     }
 
     private void NoteOverTime()

@@ -140,9 +140,9 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
     }
 
     /// <summary>
-    /// Orders due jobs by priority, then children before other jobs, and then by age. A job keeps its age through its
-    /// waits, so work that has started goes first. A backlog then ends job by job, and does not fill the quota with
-    /// half-done jobs (rule J5).
+    /// Orders due jobs by priority, then children and continuing workflows before other jobs, and then by age. A backlog
+    /// then ends job by job, and does not fill the quota with half-done jobs (rule J5). A job keeps its age through its
+    /// waits, so a parent comes before its queued children, which it may have to stop.
     /// </summary>
     private static int CompareTurn(StoredJob x, StoredJob y)
     {
@@ -151,15 +151,15 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
             return y.Record.Priority.CompareTo(x.Record.Priority);
         }
 
-        if (IsChild(x) != IsChild(y))
+        if (IsStartedWork(x) != IsStartedWork(y))
         {
-            return IsChild(y).CompareTo(IsChild(x));
+            return IsStartedWork(y).CompareTo(IsStartedWork(x));
         }
 
         return CompareAge(x, y);
     }
 
-    private static bool IsChild(StoredJob job) => job.Record.ParentData is not null;
+    private static bool IsStartedWork(StoredJob job) => job.Record is { ParentData: not null } or { HasSteps: true };
 
     private static int CompareTime(StoredJob x, StoredJob y) =>
         x.Record.DueAt != y.Record.DueAt

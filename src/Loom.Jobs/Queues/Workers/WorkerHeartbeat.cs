@@ -16,12 +16,14 @@ namespace Loom.Jobs;
 /// <param name="timeout">The silence after which the worker gives the lease up.</param>
 /// <param name="notBefore">The monotonic time before which the worker sends no heartbeat.</param>
 /// <param name="isBusy">Returns whether the worker is claiming or holding a job.</param>
+/// <param name="maxHandlers">How many handlers of the worker may block a thread at once.</param>
 internal sealed class WorkerHeartbeat(
     ILoomStore store,
     RenewedLease lease,
     TimeSpan timeout,
     TimeSpan notBefore,
-    Func<bool> isBusy
+    Func<bool> isBusy,
+    int maxHandlers
 )
 {
     // An object and not a Lock, because the thread sleeps on its monitor.
@@ -62,8 +64,10 @@ internal sealed class WorkerHeartbeat(
 
     private void Run()
     {
+        using SpareThreads spare = new(maxHandlers);
         while (Now < notBefore && lease.Lives)
         {
+            spare.Check();
             Sleep(timeout);
         }
 
@@ -81,6 +85,7 @@ internal sealed class WorkerHeartbeat(
                     lease.Lose("no heartbeat was confirmed in time");
                     return;
                 case HeartbeatOrder.Beat or HeartbeatOrder.Withdraw when lease.Lives:
+                    spare.Check();
                     _ = SendAsync(plan, order, now);
                     Sleep(plan.NextAt - Now);
                     break;

@@ -156,7 +156,7 @@ internal sealed class WorkerLease(
             log.HeartbeatsMissed(keys.Queue, timeout, pause);
         }
 
-        return new WorkerHeartbeat(store, lease, timeout, backoff.Until, isBusy);
+        return new WorkerHeartbeat(store, lease, timeout, backoff.Until, isBusy, options.MaxConcurrency);
     }
 
     /// <summary>

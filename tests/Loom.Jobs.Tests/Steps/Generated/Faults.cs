@@ -28,6 +28,7 @@ internal sealed class Faults
     {
         options.RepeatedCrashDelay = TimeSpan.Zero;
         options.DoneRetention = TimeSpan.FromDays(5000);
+        options.DeadRetention = options.DoneRetention;
         options.OnDead = (job, _) =>
             job.Error!.Contains("A retry repeats", StringComparison.Ordinal)
                 ? queue.Jobs.RetryAsync(job.Id, CancellationToken.None)
