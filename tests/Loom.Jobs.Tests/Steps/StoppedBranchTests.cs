@@ -154,4 +154,30 @@ public sealed class StoppedBranchTests
 
         await queue.ExpectAsync(JobState.Done, "0");
     }
+
+    [Test]
+    public async Task An_unread_signal_does_not_let_a_timeout_overtake_a_delay()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            await Task.WhenAll(
+                job.DelayAsync("other", FromMinutes(5)),
+                job.RaceAsync(
+                    "r",
+                    () => job.DelayAsync("limit", FromHours(1)),
+                    () => job.WaitForSignalAsync<Withdrawal>(FromHours(2))
+                )
+            );
+        };
+        await queue.BeginAsync();
+
+        await queue.WhilePausedAsync(async () =>
+        {
+            await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+            await queue.Test.AdvanceAsync(FromHours(3));
+        });
+
+        await queue.ExpectAsync(JobState.Done, "");
+    }
 }

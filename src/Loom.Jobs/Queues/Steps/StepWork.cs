@@ -298,7 +298,8 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
     /// </summary>
     private void ServeSignalWaits(Replay replay, DateTimeOffset now)
     {
-        if (IsServingSignal(replay))
+        // A delay that is ending may hold back a second one, which a timeout must not overtake.
+        if (IsServingSignal(replay) || (Mailbox.Count > 0 && endingWaits.Count > 0))
         {
             return;
         }
