@@ -29,7 +29,7 @@ public sealed partial class WorkflowContext
         Func<Task>[] functions = [.. branches];
         ArgumentOutOfRangeException.ThrowIfZero(functions.Length, nameof(branches));
         Task<int> race = replay.Refuse<int>(name) ?? replay.Branches.RaceAsync(Numbered(name), functions);
-        return new RaceWinner(await race.ConfigureAwait(false));
+        return new RaceWinner { Index = await race.ConfigureAwait(false) };
     }
 
     /// <inheritdoc cref="RaceAsync(string, IEnumerable{Func{Task}})"/>
@@ -39,7 +39,7 @@ public sealed partial class WorkflowContext
         List<Task<T>> started = [];
         RaceWinner winner = await RaceAsync(name, branches.Select(branch => AddingTo(started, branch)))
             .ConfigureAwait(false);
-        return new RaceWinner<T>(winner.Index, await started[winner.Index].ConfigureAwait(false));
+        return new RaceWinner<T> { Index = winner.Index, Value = await started[winner.Index].ConfigureAwait(false) };
     }
 
     /// <summary>

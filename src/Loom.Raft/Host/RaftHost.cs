@@ -54,7 +54,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>The monotonic time at which a call that starts now times out, in nanoseconds.</summary>
     public long Deadline => Now + (Context.Options.RequestTimeout.Ticks * 100);
 
-    protected HostContext Context { get; } = new(settings);
+    public HostContext Context { get; } = new(settings);
 
     protected bool IsClosing => closeBy != 0;
 

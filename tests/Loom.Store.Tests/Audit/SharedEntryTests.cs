@@ -1,4 +1,6 @@
+using System.Reflection;
 using Loom.Raft;
+using Loom.Raft.Host;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -22,12 +24,19 @@ internal sealed class SharedEntryTests : AuditFixture
             await PutAsync(store, "first");
 
             // Each third write names a lease that does not exist.
-            Task<Revision>[] puts =
-            [
-                .. Enumerable
-                    .Range(0, Writes)
-                    .Select(i => store.PutAsync(Bytes($"k{i}"), Bytes($"{i}"), lease: new LeaseId(i % 3 == 0 ? 7 : 0))),
-            ];
+            Task<Revision>[] puts;
+            lock (QueueOfLoop(store))
+            {
+                puts =
+                [
+                    .. Enumerable
+                        .Range(0, Writes)
+                        .Select(i =>
+                            store.PutAsync(Bytes($"k{i}"), Bytes($"{i}"), lease: new LeaseId(i % 3 == 0 ? 7 : 0))
+                        ),
+                ];
+            }
+
             List<string> expected = ["Host put +first"];
             for (int i = 0; i < Writes; i++)
             {
@@ -103,5 +112,18 @@ internal sealed class SharedEntryTests : AuditFixture
                 Assert.That(written is null || left.Message.Contains("may still be applied"), $"k{i}: {left.Message}");
             }
         }
+    }
+
+    /// <summary>
+    /// Returns the lock of the queue in which writes gather. Unless a caller holds it, the scheduler decides whether the
+    /// loop takes each write before the next one comes.
+    /// </summary>
+    private static object QueueOfLoop(LoomStore store)
+    {
+        RaftHost host = (RaftHost)Field(Field(store.Replica, "node"), "host");
+        return Field(host.Context.Inbox, "gate");
+
+        static object Field(object owner, string name) =>
+            owner.GetType().GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!;
     }
 }
