@@ -57,7 +57,7 @@ internal sealed class StepInputs(WorkflowCode code)
         code.Source.UsesOf(parameter).Count > 0
         && !others.Any(one => parameter.Name.Equals(one?.Name, StringComparison.OrdinalIgnoreCase));
 
-    // Nobody expects an assignment to the parameter itself to reach the caller.
+    // An assignment to the parameter itself does not count, because it never reaches the caller in any C# method.
     private IOperation? ChangeOf(IParameterSymbol input) =>
         code
             .Source.WritesOf([input])

@@ -157,6 +157,9 @@ internal sealed record StepRecord
     /// <summary>Whether this is a child that has not ended, or is being undone.</summary>
     public bool IsOpenChild => Kind == JobStepKind.Child && (State == JobState.Waiting || Undo == JobUndoState.Running);
 
+    /// <summary>Whether this child gives its parent no result until a caller retries or skips its clean-up or undo.</summary>
+    public bool IsHeldChild => IsCancelled && Undo == JobUndoState.Failed;
+
     public bool AwaitsUndo => Undo is not (JobUndoState.None or JobUndoState.Done);
 
     /// <summary>
@@ -309,7 +312,7 @@ internal sealed record StepRecord
     private JobState StateIn(JobRecord job) =>
         State switch
         {
-            JobState.Dead when IsCancelled && Undo != JobUndoState.Failed => JobState.Cancelled,
+            JobState.Dead when IsCancelled && !IsHeldChild => JobState.Cancelled,
             JobState.Cancelled when Kind == JobStepKind.Condition => JobState.Done,
             JobState.Waiting when IsBookkeeping => JobState.Dead,
             not JobState.Waiting => State,

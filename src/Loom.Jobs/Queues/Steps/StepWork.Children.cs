@@ -17,7 +17,7 @@ internal sealed partial class StepWork
             return;
         }
 
-        bool isHeld = stored is { IsCancelled: true, Undo: JobUndoState.Failed };
+        bool isHeld = stored?.IsHeldChild == true;
         int roundOfRetry = isHeld || call.OutlastsCancel ? held.Record.RetryRound : held.Record.Revival;
         if (stored is null or { State: JobState.Cancelled } || stored.Round < roundOfRetry || IsSkipped(call, stored))
         {
@@ -36,7 +36,7 @@ internal sealed partial class StepWork
     /// <summary>Returns the record with which a child runs again. One that has awaited a person continues there.</summary>
     private JobRecord Revived(StepCall call, StepRecord failed, JobRecord last)
     {
-        if (failed is { IsCancelled: true, Undo: JobUndoState.Failed })
+        if (failed.IsHeldChild)
         {
             last = last with { EndsAs = failed.ChildEndsAs, UndoError = failed.Error, Error = failed.Error };
         }

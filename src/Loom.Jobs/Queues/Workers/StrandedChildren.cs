@@ -9,7 +9,7 @@ namespace Loom.Jobs;
 internal sealed class StrandedChildren(JobQueue queue, string id, JobRecord parent, DateTimeOffset now)
 {
     /// <summary>How long a child must have been due. A restart of its only worker should take less.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
 
     // The pause between two checks doubles from the first to the second of these.
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(10);
@@ -93,7 +93,7 @@ internal sealed class StrandedChildren(JobQueue queue, string id, JobRecord pare
 
     /// <remarks>A parked child has an alert of its own, and continues by itself after a deployment.</remarks>
     private bool IsOverdue(JobRecord child) =>
-        child.ShownState == JobState.Waiting && now - (child.DueSince ?? parent.ClaimedAt) >= Patience;
+        child.ShownState == JobState.Waiting && now - (child.DueSince ?? parent.ClaimedAt) >= GracePeriod;
 
     private JobRecord Failed(JobRecord child, string queueName)
     {
