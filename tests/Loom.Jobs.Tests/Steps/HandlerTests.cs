@@ -32,7 +32,10 @@ public sealed class HandlerTests
                     await job.StepAsync($"thank {sum}", _ => Task.CompletedTask);
                 }
             }
-            catch (StepFailedException) { }
+            catch (StepFailedException closed) when (closed.IsCausedBy<TimeoutException>())
+            {
+                // The auction has closed.
+            }
 
             await job.DelayAsync("pause", FromHours(1));
             await queue.Step(job, $"{sum}");

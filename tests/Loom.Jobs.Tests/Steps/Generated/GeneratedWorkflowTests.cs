@@ -96,11 +96,18 @@ public sealed class GeneratedWorkflowTests
     private static async Task CheckRetryAsync(StepQueue queue, Part body, string story)
     {
         bool continuesAfterCancel = await queue.InfoAsync() is { State: JobState.Cancelled, IsUndone: false };
+        IEnumerable<JobStep> failedBefore = (await queue.Jobs.ListStepsAsync(Id)).Where(step =>
+            step.State == JobState.Dead
+        );
         await queue.Jobs.RetryAsync(Id);
         JobInfo info = await queue.RunAsync(TimeSpan.FromDays(1000));
         if (continuesAfterCancel && info is { State: JobState.Dead, IsUndone: true })
         {
             // Task.WhenAll has held a failure from before the cancel, and has thrown it only now.
+            Assert.That(
+                failedBefore.Any(step => info.Error!.Contains($"'{step.Name}' has failed", StringComparison.Ordinal)),
+                $"{info.Error} {story}"
+            );
             await queue.Jobs.RetryAsync(Id);
             info = await queue.RunAsync(TimeSpan.FromDays(1000));
         }
