@@ -169,6 +169,9 @@ public sealed class RaftNode : IRaftNode
 
     internal MemberRpc Rpc => host.Rpc;
 
+    /// <summary>The entries that this member has applied. An observer has no log, and must not ask.</summary>
+    internal CommittedLog Committed => ((ReplicaHost)host).Committed;
+
     /// <inheritdoc/>
     Lineage? IRaftNode.Lineage => host.Lineage;
 

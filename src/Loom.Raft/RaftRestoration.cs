@@ -47,6 +47,13 @@ internal sealed class RaftRestoration(
     /// <summary>The id of the member that owns the directory.</summary>
     public MemberId Member => identity.Id;
 
+    /// <summary>Returns the history to which a snapshot belongs.</summary>
+    public static Lineage LineageOf(SnapshotManifest snapshot)
+    {
+        _ = AppliedSection.Decode(snapshot.At.Section.Span, new SessionTable(), out Lineage lineage);
+        return lineage with { Cluster = snapshot.ClusterId };
+    }
+
     /// <summary>Returns whether the path holds nothing that a restore would have to overwrite.</summary>
     public static bool IsFree(string path) => Occupant(path) is null;
 
@@ -96,6 +103,8 @@ internal sealed class RaftRestoration(
     /// <param name="variant">A number for anything else that the restored state depends on.</param>
     /// <param name="settings">The snapshot's settings that the new cluster keeps, as "name=value".</param>
     /// <param name="isCopy">True if the new cluster is a copy, and does not replace the old one (rule H2).</param>
+    /// <param name="replaced">The cluster that is replaced, as its archive shows it. That may be a successor of the
+    /// snapshot's cluster. It is null if no archive is known.</param>
     /// <exception cref="RaftException">CannotOpen: the options contradict each other, or the directory is in use or
     /// cannot be created.</exception>
     public static RaftRestoration Begin(
@@ -104,14 +113,15 @@ internal sealed class RaftRestoration(
         ReadOnlyMemory<byte> hash,
         long variant,
         IEnumerable<string>? settings = null,
-        bool isCopy = false
+        bool isCopy = false,
+        Lineage? replaced = null
     )
     {
         RaftNodeOptions copy = Forming(options);
         Configuration list = Check(options, settings);
         string path = copy.DataDirectory.TrimEnd('/');
         RequireEmpty(path);
-        StatePosition at = Reset(from, isCopy, out LogStart start);
+        StatePosition at = Reset(from, isCopy, replaced, out LogStart start);
         DirectoryLock hold = DirectoryLock.Acquire(path);
         try
         {
@@ -171,7 +181,7 @@ internal sealed class RaftRestoration(
     /// Returns the log position with which a cluster starts when it is restored from this snapshot. The cluster time
     /// and the state's rolling hash continue, and the sessions start empty.
     /// </summary>
-    private static StatePosition Reset(SnapshotManifest from, bool isCopy, out LogStart start)
+    private static StatePosition Reset(SnapshotManifest from, bool isCopy, Lineage? replaced, out LogStart start)
     {
         StatePosition at = from.At;
         (UInt128 applyHash, long clusterTime) = AppliedSection.Decode(
@@ -180,6 +190,15 @@ internal sealed class RaftRestoration(
             out Lineage old
         );
         Lineage lineage = old.Restored(from.ClusterId, isCopy);
+        if (replaced is not null)
+        {
+            lineage = lineage with
+            {
+                Earlier = replaced.Restored(replaced.Cluster, isCopy: false).Earlier,
+                ArchivedUntil = replaced.ArchivedUntil,
+            };
+        }
+
         start = new LogStart(at.Index, at.Term, clusterTime);
         return at with { Section = AppliedSection.Encode(applyHash, clusterTime, new SessionTable(), lineage) };
     }

@@ -8,7 +8,7 @@ namespace Loom.S3;
 
 /// <summary>
 /// Keeps backups as objects below a prefix of an S3-compatible bucket. Assign an instance to
-/// <see cref="LoomOptions.BackupStorage"/> for scheduled backups, or pass it to the methods of
+/// <see cref="LoomOptions.BackupStorage"/> for continuous backups, or pass it to the methods of
 /// <see cref="LoomBackup"/>.
 /// </summary>
 /// <remarks>
@@ -17,7 +17,6 @@ namespace Loom.S3;
 /// <example>
 /// <code>
 /// // using Loom.S3;
-/// options.BackupSchedule = "6h";
 /// options.BackupStorage = new LoomS3Storage("s3://backups/prod");
 /// </code>
 /// </example>
@@ -72,6 +71,28 @@ public sealed class LoomS3Storage : LoomBackupStorage
         S3Url url = S3Url.Parse(text);
         int name = url.Key.LastIndexOf('/') + 1;
         return (new LoomS3Storage(url with { Key = url.Key[..name] }, null), url.Key[name..]);
+    }
+
+    /// <summary>
+    /// Returns the storage and the name of the object at a URL. If there is no such object, the URL is the prefix of an
+    /// archive, and the name is empty.
+    /// </summary>
+    internal static async Task<(LoomBackupStorage Storage, string Name)> LocateAsync(
+        string url,
+        CancellationToken token
+    )
+    {
+        (LoomS3Storage storage, string name) = OfObject(url);
+        try
+        {
+            // Some servers show a prefix as an empty object.
+            bool isObject = name.Length > 0 && await storage.GetSizeAsync(name, token).ConfigureAwait(false) > 0;
+            return isObject ? (storage, name) : (new LoomS3Storage(url), "");
+        }
+        catch (FileNotFoundException)
+        {
+            return (new LoomS3Storage(url), "");
+        }
     }
 
     /// <inheritdoc/>
@@ -151,6 +172,10 @@ public sealed class LoomS3Storage : LoomBackupStorage
         string tag = await upload.CompleteAsync().ConfigureAwait(false);
         written[name] = new WrittenObject(tag, hash);
     }
+
+    /// <inheritdoc/>
+    public override Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        S3Upload.PutAsync(connection, KeyOf(name), content, cancellationToken);
 
     /// <inheritdoc/>
     /// <remarks>An object cannot be renamed, so the server copies the object. This instance must have written the

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Amazon.S3.Model;
 
@@ -53,6 +54,32 @@ internal sealed class S3Upload(S3Connection connection, string key, string id, C
             (s3, token) => s3.AbortMultipartUploadAsync(connection.Url.Bucket, key, id, token),
             cancellationToken
         );
+
+    /// <summary>Stores a small object with a single request.</summary>
+    public static Task PutAsync(
+        S3Connection connection,
+        string key,
+        ReadOnlyMemory<byte> content,
+        CancellationToken cancellationToken
+    )
+    {
+        ArraySegment<byte> bytes = MemoryMarshal.TryGetArray(content, out ArraySegment<byte> own)
+            ? own
+            : content.ToArray();
+        PutObjectRequest request = new()
+        {
+            BucketName = connection.Url.Bucket,
+            Key = key,
+            InputStream = new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false),
+            MD5Digest = ChecksumOf(content.Span),
+            UseChunkEncoding = false,
+        };
+        return connection.CallAsync(
+            $"write {key}",
+            (s3, token) => s3.PutObjectAsync(request, token),
+            cancellationToken
+        );
+    }
 
     public Task AbortAsync() => AbortAsync(connection, key, id, cancellationToken);
 
@@ -136,6 +163,8 @@ internal sealed class S3Upload(S3Connection connection, string key, string id, C
     }
 
     [SuppressMessage("Security", "CA5351", Justification = "Object Lock needs this checksum. It protects no secret.")]
+    private static string ChecksumOf(ReadOnlySpan<byte> bytes) => Convert.ToBase64String(MD5.HashData(bytes));
+
     private async Task SendPieceAsync(byte[] bytes, int count)
     {
         UploadPartRequest request = new()
@@ -145,7 +174,7 @@ internal sealed class S3Upload(S3Connection connection, string key, string id, C
             UploadId = id,
             PartNumber = Next,
             InputStream = new MemoryStream(bytes, 0, count, writable: false),
-            MD5Digest = Convert.ToBase64String(MD5.HashData(bytes.AsSpan(0, count))),
+            MD5Digest = ChecksumOf(bytes.AsSpan(0, count)),
 
             // Not every server knows the chunked signature.
             UseChunkEncoding = false,

@@ -150,7 +150,7 @@ internal static class EraseProgress
 
         List<LoomBackupFile> files = await BackupListing.OfAsync(storage, null, token).ConfigureAwait(false);
         return from file in files
-            where file.ClusterId != cluster || !(file.Revision?.Number > began)
+            where file.RestorableFrom is not null || file.ClusterId != cluster || !(file.Revision?.Number > began)
             select storage.IsFolder ? $"{file.Path} on {member}" : file.Path;
     }
 }

@@ -15,7 +15,8 @@ public static partial class LoomBackup
     private const long MaxRevision = 1L << 62;
 
     /// <summary>
-    /// Creates the data directory of one member of a new cluster from a backup file, after verifying the whole file.
+    /// Creates the data directory of one member of a new cluster from a backup file or an archive. The new cluster
+    /// is a copy, unless <see cref="LoomRestoreOptions.ReplacesCluster"/> names the cluster that it replaces.
     /// Open the member afterwards with the same <paramref name="member"/> options.
     /// </summary>
     /// <remarks>
@@ -24,12 +25,12 @@ public static partial class LoomBackup
     /// cluster are dropped, and leases continue with the time that they had left. The cluster's settings are those of
     /// the backup, unless the options of all voters agree on another value than the default.
     /// </remarks>
-    /// <param name="path">The path of the backup file.</param>
+    /// <param name="path">The path of the backup file, or the folder of an archive.</param>
     /// <param name="member">
     /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or
     /// empty, or hold only what an unfinished restore or a member that never joined a cluster has left. Set
     /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted. </param>
-    /// <param name="options">The revision bump, a dry run, and progress reports. Null uses the defaults.</param>
+    /// <param name="options">The time, the cluster to replace, and a dry run. Null uses the defaults.</param>
     /// <param name="cancellationToken">Cancels the restore, and removes what was written.</param>
     /// <returns>What was restored, and the revision at which the new cluster starts.</returns>
     /// <exception cref="LoomException">
@@ -65,12 +66,13 @@ public static partial class LoomBackup
     /// The rules of <see cref="RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/> apply.
     /// </remarks>
     /// <param name="storage">The storage that has the backup.</param>
-    /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
+    /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>), or an empty text for
+    /// the archive there.</param>
     /// <param name="member">
     /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or
     /// empty, or hold only what an unfinished restore or a member that never joined a cluster has left. Set
     /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted. </param>
-    /// <param name="options">The revision bump, a dry run, and progress reports. Null uses the defaults.</param>
+    /// <param name="options">The time, the cluster to replace, and a dry run. Null uses the defaults.</param>
     /// <param name="cancellationToken">Cancels the restore, and removes what was written.</param>
     /// <returns>What was restored, and the revision at which the new cluster starts.</returns>
     /// <exception cref="LoomException">
@@ -91,7 +93,7 @@ public static partial class LoomBackup
     )
     {
         ArgumentNullException.ThrowIfNull(member);
-        BackupSource source = Locate(storage, name);
+        BackupSource source = LocateState(storage, name);
         LoomOptions copy = member.Copy();
 
         // The first steps look at the local disk, which must not happen on the caller's thread.
@@ -116,36 +118,52 @@ public static partial class LoomBackup
                 throw NodeErrors.TargetExists(copy.DataDirectory);
             }
 
-            long size = await source.Storage.GetSizeAsync(source.Name, cancellationToken).ConfigureAwait(false);
-            double work = Math.Max(1, size) * (options.DryRun ? 1.0 : 2.0);
-            void Report(long bytes) => options.Progress?.Report(Math.Min(1, bytes / work));
-            LoomBackupKeys? keys = BackupSettings.Keys(copy);
-            InspectedBackup backup = await BackupFile
-                .InspectAsync(source, keys, Report, cancellationToken)
+            ArchiveTarget target = TargetOf(copy, options);
+            ulong? replaces = options.ReplacesCluster ?? BackupSettings.ClusterId(copy.ReplacesCluster);
+            await RequireAllowedAsync(source, target, replaces, copy, options, cancellationToken).ConfigureAwait(false);
+
+            // The first half of the work verifies the backup, and the second half writes the directory.
+            long size = source.IsArchive
+                ? 0
+                : await source.Storage.GetSizeAsync(source.Name, cancellationToken).ConfigureAwait(false);
+            void Report(long bytes) =>
+                options.Progress?.Report(Math.Min(1, bytes / (Math.Max(1, size) * (options.DryRun ? 1.0 : 2.0))));
+            using BackupState state = await BackupState
+                .OpenAsync(source, target, BackupSettings.Keys(copy), Report, cancellationToken)
                 .ConfigureAwait(false);
-            StateHeader header = Raise(backup, options.RevisionBump);
+            InspectedBackup backup = state.Backup;
+            size = backup.Report.SizeBytes;
+
+            // Clients have seen the revisions after the restored time too, so the bump counts from the highest one.
+            ReplacedCluster? replaced = replaces is { } id
+                ? await ReplacedCluster.FindAsync(source, backup, id, copy, cancellationToken).ConfigureAwait(false)
+                : null;
+            long bump = options.RevisionBump + Math.Max(0, (replaced?.Revision ?? 0) - backup.Report.Revision.Number);
+            StateHeader header = Raise(backup, bump);
             string[] settings = SharedSetting.Kept(backup.Report.Configuration, list, copy);
             list = RaftRestoration.Check(copy.ToRaft(), settings);
             if (!options.DryRun)
             {
                 RaftRestoration.RemoveUnused(copy.DataDirectory, []);
-                await MakeAsync(
-                        source,
-                        keys,
-                        copy,
-                        backup,
-                        header,
-                        options.RevisionBump,
-                        settings,
-                        bytes => Report(backup.Report.SizeBytes + bytes),
-                        cancellationToken
-                    )
+
+                // A copy and a replacement must never form one cluster, so their variants differ.
+                using RaftRestoration restoration = RaftRestoration.Begin(
+                    copy.ToRaft(),
+                    backup.Description,
+                    Convert.FromHexString(backup.Report.Hash),
+                    variant: replaces is null ? ~bump : bump,
+                    settings,
+                    isCopy: replaces is null,
+                    replaced?.Lineage
+                );
+                await MakeAsync(restoration, state, copy, header, bytes => Report(size + bytes), cancellationToken)
                     .ConfigureAwait(false);
             }
 
             return new LoomRestoreReport
             {
                 Backup = backup.Report,
+                ReplacedCluster = replaces,
                 DataDirectory = copy.DataDirectory,
                 MemberName = copy.Name,
                 Configuration = list,
@@ -194,26 +212,80 @@ public static partial class LoomBackup
             };
     }
 
-    private static async Task MakeAsync(
+    private static ArchiveTarget TargetOf(LoomOptions member, LoomRestoreOptions options)
+    {
+        if (BackupSettings.RestoreErrors(member).FirstOrDefault() is { } error)
+        {
+            throw ArchiveErrors.Refused(error);
+        }
+
+        ArchiveTarget target = new()
+        {
+            Time = options.Time ?? BackupSettings.Time(member.RestoreAt),
+            Revision = options.Revision?.Number,
+        };
+        if (target is { Time: not null, Revision: not null })
+        {
+            throw ArchiveErrors.Refused("A restore takes a time or a revision. Leave one out.");
+        }
+
+        // The temporary folder of a container may be small, or in memory.
+        string? directory = Path.GetFullPath(member.DataDirectory);
+        while (directory is not null && !Directory.Exists(directory))
+        {
+            directory = Path.GetDirectoryName(directory);
+        }
+
+        return options.DryRun || directory is null ? target : target with { ScratchDirectory = directory };
+    }
+
+    private static async Task RequireAllowedAsync(
         BackupSource source,
-        LoomBackupKeys? keys,
+        ArchiveTarget target,
+        ulong? replaces,
+        LoomOptions member,
+        LoomRestoreOptions options,
+        CancellationToken token
+    )
+    {
+        if (replaces is { } id)
+        {
+            if (options.RevisionBump <= 0)
+            {
+                throw ArchiveErrors.Refused(
+                    "A cluster that replaces another must raise the revision, or its clients would see revisions twice. Leave --bump-revision out."
+                );
+            }
+
+            if (
+                !options.IsObstacleChecked
+                && await ReplacedCluster.ObstacleAsync(source, id, member, token).ConfigureAwait(false) is { } obstacle
+            )
+            {
+                throw ArchiveErrors.Refused($"Nothing is restored: {obstacle}.");
+            }
+        }
+        else if (source.IsArchive && target.IsNewest && member.InitialCluster.Count > 1)
+        {
+            // The archive may grow meanwhile, and each member would then restore another state.
+            ArchiveListing listing = await ArchiveListing.ReadAsync(source.Storage, token).ConfigureAwait(false);
+            ArchiveFile start = target.FindBase(listing, source.Path);
+            ArchiveFile end = listing.Current!.End.Date > start.Date ? listing.Current.End : start;
+            throw ArchiveErrors.Refused(
+                $"Say what this restore is for, in the same way on each member. If the cluster {end.Cluster:x} is lost, add --replaces {end.Cluster:x} (LoomOptions.ReplacesCluster). For a copy, name one time, such as --restore-at {ArchiveErrors.Text(end.Time)} (LoomOptions.RestoreAt; loom backup restore: --at)."
+            );
+        }
+    }
+
+    private static async Task MakeAsync(
+        RaftRestoration restoration,
+        BackupState state,
         LoomOptions options,
-        InspectedBackup backup,
         StateHeader header,
-        long bump,
-        string[] settings,
         Action<long> read,
         CancellationToken cancellationToken
     )
     {
-        using RaftRestoration restoration = RaftRestoration.Begin(
-            options.ToRaft(),
-            backup.Description,
-            backup.Digest,
-            bump,
-            settings,
-            isCopy: bump == 0
-        );
         using (
             LoomStateMachine machine = new(
                 new KeyIndex(),
@@ -226,14 +298,12 @@ public static partial class LoomBackup
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
             using StateInstallation installation = (StateInstallation)
                 machine.BeginInstall(restoration.At, header.Encode());
-            if (bump != 0)
+            if (header.State.Revision != state.Backup.Header.State.Revision)
             {
                 installation.DropHistory();
             }
 
-            await BackupFile
-                .InstallAsync(source, keys, backup, installation, read, cancellationToken)
-                .ConfigureAwait(false);
+            await state.InstallAsync(installation, read, cancellationToken).ConfigureAwait(false);
         }
 
         restoration.Complete();

@@ -6,14 +6,15 @@ namespace Loom.Administration;
 
 /// <summary>
 /// Saves, lists, checks and restores backups. A backup is one file with the whole state of a cluster at one revision.
-/// Each operation takes either a local path, or a <see cref="LoomBackupStorage"/> and a name in it. For backups on a
-/// schedule, set <see cref="LoomOptions.BackupSchedule"/> instead.
+/// Each operation takes either a local path, or a <see cref="LoomBackupStorage"/> and a name in it. For continuous backups,
+/// set <see cref="LoomOptions.BackupDirectory"/>. To test or restore their archive, pass its folder as the path, or its
+/// storage with an empty name.
 /// </summary>
 public static partial class LoomBackup
 {
     /// <summary>
     /// The number that a restore adds to the revision by default: one billion. That is more than a cluster writes
-    /// between two backups, so the restored cluster repeats no revision that a client has seen.
+    /// after its last backup, so the restored cluster repeats no revision that a client has seen.
     /// </summary>
     public const long DefaultRevisionBump = 1_000_000_000;
 
@@ -83,7 +84,6 @@ public static partial class LoomBackup
             Keys = keys,
             Overwrite = options?.Overwrite ?? false,
             Fill = stream => source.CopyToAsync(stream, BackupFile.BufferBytes, cancellationToken),
-            Test = (part, hash) => VerifyWrittenAsync(part, keys, hash, cancellationToken),
         };
         return save.RunAsync(cancellationToken);
     }
@@ -124,7 +124,7 @@ public static partial class LoomBackup
     /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups
     /// that were saved by hand.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
-    /// <returns>The scheduled backups of all members, and all other files that begin as a backup does.</returns>
+    /// <returns>The single backups, and after them the periods that the archive covers.</returns>
     /// <exception cref="IOException">The place, or a backup in it, cannot be read.</exception>
     public static Task<IReadOnlyList<LoomBackupFile>> ListAsync(
         string directory,
@@ -143,7 +143,7 @@ public static partial class LoomBackup
     /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups
     /// that were saved by hand.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
-    /// <returns>The scheduled backups of all members, and all other files that begin as a backup does.</returns>
+    /// <returns>The single backups, and after them the periods that the archive covers.</returns>
     /// <exception cref="IOException">The place, or a backup in it, cannot be read.</exception>
     public static async Task<IReadOnlyList<LoomBackupFile>> ListAsync(
         LoomBackupStorage storage,
@@ -203,8 +203,8 @@ public static partial class LoomBackup
 
     /// <summary>
     /// Verifies a backup file, and then restores it in memory to prove that a restore would work. It reads the file
-    /// twice, writes nothing, and needs the memory of one index of all keys. Every scheduled backup is tested like
-    /// this.
+    /// twice, writes nothing, and needs the memory of one index of all keys. The path may also be the folder of an
+    /// archive, whose newest state is then replayed in the temporary folder.
     /// </summary>
     /// <param name="path">The path of the backup file.</param>
     /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not
@@ -249,9 +249,23 @@ public static partial class LoomBackup
     )
     {
         LoomBackupReport report = await BackupRehearsal
-            .RunAsync(Locate(storage, name), keys, cancellationToken)
+            .RunAsync(LocateState(storage, name), new ArchiveTarget(), keys, cancellationToken)
             .ConfigureAwait(false);
         return report.KeyCount > 0 ? report : throw NodeErrors.EmptyBackup(report);
+    }
+
+    /// <summary>Returns the archive if the name is empty or that of a folder, and otherwise a single backup.</summary>
+    internal static BackupSource LocateState(LoomBackupStorage storage, string name)
+    {
+        ArgumentNullException.ThrowIfNull(storage);
+        if (storage == BackupFolder.Anywhere)
+        {
+            return Directory.Exists(name)
+                ? new GuardedStorage(new BackupFolder(name)).SourceOf("")
+                : Locate(storage, name);
+        }
+
+        return name is "" ? new GuardedStorage(storage).SourceOf("") : Locate(storage, name);
     }
 
     private static BackupSource Locate(LoomBackupStorage storage, string name)
@@ -268,26 +282,5 @@ public static partial class LoomBackup
         }
 
         return new GuardedStorage(storage).SourceOf(name);
-    }
-
-    /// <summary>
-    /// Verifies a backup that was just written, and checks by its hash that it is that very backup. A storage that
-    /// fails to replace a leftover file would return an intact backup, but an older one.
-    /// </summary>
-    private static async Task<LoomBackupReport> VerifyWrittenAsync(
-        BackupSource part,
-        LoomBackupKeys? keys,
-        string hash,
-        CancellationToken cancellationToken
-    )
-    {
-        InspectedBackup backup = await BackupFile
-            .InspectAsync(part, keys, read: null, cancellationToken)
-            .ConfigureAwait(false);
-        return backup.Report.Hash == hash
-            ? backup.Report
-            : throw new IOException(
-                $"{part.Path} holds another backup than the one that was just written. Check the storage."
-            );
     }
 }

@@ -7,11 +7,11 @@ using Loom.Store.State;
 namespace Loom.Administration;
 
 /// <summary>
-/// A forward-only stream of a backup: an archive of the replica's state at <see cref="Revision"/> (see
+/// A forward-only stream of a backup: the replica's state at <see cref="Revision"/> (see
 /// docs/contribute/data-files.md).
 /// </summary>
 /// <remarks>
-/// The archive is produced while it is read, with one chunk in memory at a time, and the replica keeps serving. It is a
+/// The backup is produced while it is read, with one chunk in memory at a time, and the replica keeps serving. It is a
 /// valid backup only if it is read to its end. Dispose of the stream soon: it keeps compaction from freeing history for
 /// up to ten minutes, and only two can be open at a time.
 /// </remarks>
@@ -24,7 +24,7 @@ internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStrea
     /// <summary>The revision of the state that is backed up.</summary>
     public Revision Revision { get; } = new Revision(StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
 
-    /// <summary>Roughly how long the archive will be, in bytes.</summary>
+    /// <summary>Roughly how long the backup will be, in bytes.</summary>
     public long EstimatedBytes => writer.EstimatedBytes;
 
     public override bool CanRead => true;
@@ -46,7 +46,7 @@ internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStrea
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <summary>
-    /// Reads the next bytes of the archive. The records are read on the thread pool, because that may wait for a disk.
+    /// Reads the next bytes of the backup. The records are read on the thread pool, because that may wait for a disk.
     /// </summary>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {

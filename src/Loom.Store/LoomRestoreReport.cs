@@ -8,6 +8,9 @@ public sealed record LoomRestoreReport
     /// <summary>The backup that was restored.</summary>
     public required LoomBackupReport Backup { get; init; }
 
+    /// <summary>The id of the cluster that the new one replaces, or null if the new one is a copy.</summary>
+    public ulong? ReplacedCluster { get; init; }
+
     /// <summary>The data directory of the restored member.</summary>
     public required string DataDirectory { get; init; }
 
@@ -55,6 +58,11 @@ public sealed record LoomRestoreReport
     /// <summary>Returns a warning for each way in which the new cluster may surprise the operator.</summary>
     internal IEnumerable<string> Warnings()
     {
+        if (ReplacedCluster is null)
+        {
+            yield return $"the new cluster is a copy: observers and clients of the cluster {Backup.ClusterId:x} do not move to it. If that cluster is lost, restore into an empty directory with --replaces {Backup.ClusterId:x} (LoomOptions.ReplacesCluster)";
+        }
+
         if (Backup.KeyCount == 0)
         {
             yield return "the backup holds no key, so the new cluster is empty";

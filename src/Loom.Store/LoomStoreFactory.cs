@@ -111,9 +111,9 @@ internal static class LoomStoreFactory
             machine.Audit?.DateBy(replica.Time);
             new DashboardRpcHandlers(replica).Register(node.Rpc);
             replica.Inspector = new MemberInspector(node, replica, metrics);
-            EraseProgress.Serve(replica, () => copy.BackupSchedule.Length > 0 ? BackupSettings.StorageOf(copy) : null);
+            EraseProgress.Serve(replica, () => BackupSettings.HavePlace(copy) ? BackupSettings.StorageOf(copy) : null);
             LostWritesNotice.Serve(node.Rpc, replica.RaiseLostWritesAsync);
-            replica.Backups = ScheduledBackups.Start(replica);
+            replica.Backups = BackupSettings.HavePlace(copy) ? new Archiver(replica, node) : null;
             return replica;
         }
         catch (Exception exception)

@@ -8,8 +8,8 @@ namespace Loom;
 
 /// <summary>
 /// Saves an observer's state before the observer follows another history, for example a cluster that was restored from
-/// a backup (rule H3). The state may be the only copy of the newest writes, so it goes into a backup file first. Loom
-/// never deletes that file.
+/// a backup (rule H3). Unless an archive has the newest writes, the state may be their only copy, so it goes into a
+/// backup file first. Loom never deletes that file.
 /// </summary>
 /// <param name="machine">The observer's state machine.</param>
 /// <param name="node">Returns the node, which captures the state.</param>
@@ -17,6 +17,9 @@ namespace Loom;
 /// <param name="log">Gets a warning with the name of the backup.</param>
 internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode> node, string folder, ILogger log)
 {
+    // An archive is promised to lack at most this much.
+    private const long ArchiveLagMilliseconds = 2000;
+
     private volatile LoomBackupReport[] kept = [];
 
     /// <summary>
@@ -36,7 +39,7 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
     public async Task BeforeNewHistoryAsync(HistoryEnd end)
     {
         // A half-imported state is not worth a backup, and etcd still has all of the data.
-        if (end.IsNewer && machine.Current.Import is null)
+        if (end.IsNewer && !IsArchived(end) && machine.Current.Import is null)
         {
             try
             {
@@ -55,6 +58,9 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
 
         machine.EndHistoryAtSwitch(end.Reason);
     }
+
+    private bool IsArchived(HistoryEnd end) =>
+        machine.ReadTimes(times => times.DateOf(machine.Revision)) <= end.ArchivedUntil + ArchiveLagMilliseconds;
 
     private static string Describe(LoomBackupReport copy) =>
         $"This observer had entries that its cluster has lost. It has kept its state of revision {copy.Revision} in the backup {copy.Path}. Move that file to a lasting disk, or delete it.";

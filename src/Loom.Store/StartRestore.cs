@@ -63,18 +63,21 @@ internal static class StartRestore
                 return null;
             }
 
-            (LoomBackupStorage storage, string name) = PlaceOf(options);
+            (LoomBackupStorage storage, string name) = await PlaceOfAsync(options, cancellationToken)
+                .ConfigureAwait(false);
             if (
-                await FindLaterBackupsAsync(new GuardedStorage(storage).SourceOf(name), options, cancellationToken)
-                    .ConfigureAwait(false) is
-                { } refusal
+                BackupSettings.ClusterId(options.ReplacesCluster) is { } id
+                && await ReplacedCluster
+                    .ObstacleAsync(LoomBackup.LocateState(storage, name), id, options, cancellationToken)
+                    .ConfigureAwait(false)
+                    is { } refusal
             )
             {
                 log.LogWarning(BackupEvents.BackupNotRestored, "Nothing is restored: {Reason}.", refusal);
                 return refusal;
             }
 
-            LoomRestoreOptions restore = new() { RevisionBump = options.RestoreRevisionBump };
+            LoomRestoreOptions restore = new() { RevisionBump = options.RestoreRevisionBump, IsObstacleChecked = true };
             Announce(
                 await LoomBackup.RestoreAsync(storage, name, options, restore, cancellationToken).ConfigureAwait(false),
                 log
@@ -89,23 +92,32 @@ internal static class StartRestore
         {
             throw new LoomException(
                 LoomErrorCode.CannotOpen,
-                $"The backup of {Option} cannot be restored: {exception.Message} It must be one file of those that loom backup list shows. To join a cluster that runs, leave it out.",
+                $"The backup of {Option} cannot be restored: {exception.Message} It must be an archive or a file, as loom backup list shows them. To join a cluster that runs, leave it out.",
                 WriteOutcome.NotApplied,
                 exception
             );
         }
     }
 
-    private static (LoomBackupStorage Storage, string Name) PlaceOf(LoomOptions options)
+    private static async Task<(LoomBackupStorage Storage, string Name)> PlaceOfAsync(
+        LoomOptions options,
+        CancellationToken token
+    )
     {
+        if (options.LocateRestore is { } locate)
+        {
+            return await locate(token).ConfigureAwait(false);
+        }
+
         // The location of an application's storage need not be a URL, so the storage is asked first.
         string path = options.RestoreFrom.Split('?')[0];
+        if (options.BackupStorage?.Location.Split('?')[0].TrimEnd('/') == path.TrimEnd('/'))
+        {
+            return (options.BackupStorage, "");
+        }
+
         string name = path[(path.LastIndexOf('/') + 1)..];
-        if (
-            (options.RestoreStorage ?? options.BackupStorage) is { } storage
-            && name.Length > 0
-            && storage.PathOf(name).Split('?')[0] == path
-        )
+        if (options.BackupStorage is { } storage && name.Length > 0 && storage.PathOf(name).Split('?')[0] == path)
         {
             return (storage, name);
         }
@@ -116,62 +128,15 @@ internal static class StartRestore
             : (BackupFolder.Anywhere, options.RestoreFrom);
     }
 
-    /// <summary>
-    /// Returns a message that refuses the restore if there are later backups than <paramref name="backup"/>, or else
-    /// null. <c>LoomOptions.RestoreFrom</c> may have stayed in a unit file since an earlier restore, and would then
-    /// bring back old data.
-    /// </summary>
-    private static async Task<string?> FindLaterBackupsAsync(
-        BackupSource backup,
-        LoomOptions options,
-        CancellationToken cancellationToken
-    )
-    {
-        (ulong cluster, long revision, _) = await BackupFile
-            .ReadStartAsync(backup, BackupSettings.Keys(options), cancellationToken)
-            .ConfigureAwait(false);
-        List<LoomBackupFile> files = await BackupListing.BesideAsync(backup, cancellationToken).ConfigureAwait(false);
-        files.AddRange(await AtOwnPlaceAsync(options, cancellationToken).ConfigureAwait(false));
-        return
-            EarlierBackups.From((cluster, revision), revision + options.RestoreRevisionBump, files, options)
-                is { } later
-            ? $"the cluster {later.ClusterId:x} has later backups than the one of {Option}, up to revision {later.Revision}. "
-                + $"To restore the newest (LoomOptions.RestoreFrom), start each voter with --restore-from {EarlierBackups.Argument(later)} instead. "
-                + $"To go back to the older one (LoomOptions.RestoreRevisionBump), give each member --restore-bump-revision {later.Revision?.Number + LoomBackup.DefaultRevisionBump}"
-            : null;
-    }
-
-    /// <summary>
-    /// Lists the backups in this member's own storage, or none if that cannot be read. The operator has named a backup,
-    /// so the loss of this storage must not keep the cluster down.
-    /// </summary>
-    private static async Task<List<LoomBackupFile>> AtOwnPlaceAsync(
-        LoomOptions options,
-        CancellationToken cancellationToken
-    )
-    {
-        try
-        {
-            return BackupSettings.HavePlace(options)
-                ? await BackupListing
-                    .IdentifiedAsync(BackupSettings.StorageOf(options), keys: null, cancellationToken)
-                    .ConfigureAwait(false)
-                : [];
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            return [];
-        }
-    }
-
     private static void Announce(LoomRestoreReport report, ILogger log)
     {
         log.LogInformation(
             BackupEvents.BackupRestored,
-            "This member is restored from {Path}, with {Keys} keys of the cluster {Cluster:x}. It begins at revision {Revision}, with the settings {Settings}.",
+            "This member is restored from {Path}, with {Keys} keys of the cluster {Cluster:x}. It has the writes until {Until}, and begins at revision {Revision}, with the settings {Settings}.",
             report.Backup.Path,
             report.Backup.KeyCount,
             report.Backup.ClusterId,
+            report.Backup.CompleteUntil is { } until ? ArchiveErrors.Text(until) : "that backup",
             report.Revision.Number,
             report.SettingsText
         );

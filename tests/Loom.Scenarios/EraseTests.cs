@@ -18,7 +18,7 @@ public sealed class EraseTests
         using ProcessCluster cluster = Clusters.NewThree(null);
         string backups = Path.Combine(cluster.Root, "backups");
         string scratch = Directory.CreateDirectory(Path.Combine(cluster.Root, "observer")).FullName;
-        cluster["east"].Options = ["--backup-schedule", "1h", "--backup-dir", backups];
+        cluster["east"].Options = ["--backup-dir", backups];
         await cluster.ServeAsync();
         await using LoomStore observer = await LoomStore.OpenAsync(
             new LoomOptions

@@ -203,7 +203,7 @@ internal sealed class LoomBackupTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync("a"u8.ToArray(), new byte[1000]);
-        return await BackupArchiveTests.BackupOfAsync(store);
+        return await BackupFormatTests.BackupOfAsync(store);
     }
 
     private string[] Names() =>

@@ -53,27 +53,20 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
             ["fix"] = finding.Check.Fix,
         };
 
-    /// <summary>Describes a member's scheduled backups, or returns null if the member has no schedule.</summary>
-    private static JsonObject? BackupsOf(Examined one)
-    {
-        string Setting(string name) => one.Root.Settings.GetValueOrDefault(name, "");
-        string schedule = Setting(nameof(LoomOptions.BackupSchedule));
-        return schedule is "" or Store.Backups.BackupSettings.Off
+    /// <summary>Describes a member's archive, or returns null if the member has no place for backups.</summary>
+    private static JsonObject? BackupsOf(Examined one) =>
+        one.Root.Archive is not { } archive
             ? null
             : new JsonObject
             {
                 ["member"] = one.Name,
-                ["schedule"] = schedule,
-                ["place"] = Setting(nameof(LoomOptions.BackupStorage)) is { Length: > 0 } storage
-                    ? storage
-                    : Setting(nameof(LoomOptions.BackupDirectory)),
-                ["encrypted"] = Setting(nameof(LoomOptions.BackupKeyFile)).Length > 0,
-                ["last"] = one.Root.LastBackup?.ToUnixTimeMilliseconds(),
-                ["age"] = (one.Root.Time - one.Root.LastBackup)?.TotalSeconds,
-                ["empty"] = one.Root.IsLastBackupEmpty,
-                ["problem"] = one.Root.BackupProblem,
+                ["writer"] = archive.Writer,
+                ["place"] = archive.Place,
+                ["encrypted"] = one.Root.Settings.GetValueOrDefault(nameof(LoomOptions.BackupKeyFile), "").Length > 0,
+                ["from"] = archive.From?.ToUnixTimeMilliseconds(),
+                ["behind"] = archive.UnarchivedSeconds,
+                ["problem"] = archive.Warning() ?? archive.Damage,
             };
-    }
 
     private static JsonObject Describe(Examined one, CertificateReport certificate)
     {

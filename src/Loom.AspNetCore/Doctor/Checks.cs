@@ -272,30 +272,30 @@ internal static class Checks
 
     public static readonly Check BackupFails = Add(
         "backup-fails",
-        "The scheduled backups of a member fail",
-        "The last attempt failed, or has run for more than an hour. The older backups stay, and grow old.",
+        "New writes do not reach the archive",
+        "Writing the archive fails, or it is more than 30 seconds behind. The cluster keeps serving, but the loss of all members would lose those writes.",
         "Fix the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
     public static readonly Check NoBackups = Add(
         "no-backups",
         "The cluster has no backups",
-        "No member takes backups on a schedule, and none has given one in the last week. Replication copies a mistake to every member, and the history only reaches back a day. It is a note for a cluster of one member.",
-        "Start the members with --backup-schedule and --backup-url or --backup-dir (LoomOptions.BackupSchedule). To save the state now, run: loom backup save FILE."
+        "No member has a place for backups, and none has given one in the last week. Replication copies a mistake to every member, and the history only reaches back a day. It is a note for a cluster of one member.",
+        "Start the members with --backup-url or --backup-dir (LoomOptions.BackupDirectory). To save the state now, run: loom backup save FILE."
     );
 
-    public static readonly Check BackupEmpty = Add(
-        "backup-empty",
-        "The newest backup holds no key",
-        "The cluster had no key at that time. That is usual for a cluster that holds only locks.",
-        "If keys are missing, find an older backup with loom backup list. Retention keeps the newest one that has keys."
+    public static readonly Check BackupDamaged = Add(
+        "backup-damaged",
+        "A file of the archive has vanished or is damaged",
+        "The times from that file until the next base cannot be restored. Loom writes a new base by itself, so later times can.",
+        "Find out what changes files there, such as a lifecycle rule or a cleanup script. To see which times are left, run: loom backup list PLACE."
     );
 
     public static readonly Check BackupsUnknown = Add(
         "backups-unknown",
         "No voter knows where the backups are",
         "Only standbys take backups. After the loss of all disks, the voters would form an empty cluster, and serve it.",
-        "Give the voters the same --backup-url or --backup-dir. With --backup-schedule off, they take no backups themselves."
+        "Give the voters the same --backup-url or --backup-dir."
     );
 
     public static readonly Check ImportUnfinished = Add(

@@ -38,7 +38,8 @@ internal static class SpaceRules
 
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
         cluster
-            .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one), Backups(one)])
+            .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one)])
+            .Concat(Backups(cluster))
             .Append(BackupPlace(cluster))
             .Append(NoBackups(cluster))
             .Append(Import(cluster))
@@ -73,20 +74,27 @@ internal static class SpaceRules
             : null;
     }
 
-    private static Finding? Backups(Examined one) =>
-        one.Root.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name)
-        : one.Root.IsLastBackupEmpty
-            ? Checks.BackupEmpty.Note($"The newest backup of {one.Name} holds no key.", one.Name)
-        : null;
+    /// <summary>Reports each fault of an archive once, although all members that share it know of that fault.</summary>
+    private static IEnumerable<Finding?> Backups(ClusterView cluster)
+    {
+        foreach (Examined one in cluster.Examined.DistinctBy(one => one.Root.Archive?.Writer ?? one.Name))
+        {
+            string name = one.Root.Archive?.Writer ?? one.Name;
+            if (one.Root.Archive?.Warning() is { } warning)
+            {
+                yield return Checks.BackupFails.Warning($"{name}: {warning}", name);
+            }
+
+            if (one.Root.Archive?.Damage is { } damage)
+            {
+                yield return Checks.BackupDamaged.Warning($"{name}: {damage}", name);
+            }
+        }
+    }
 
     private static Finding? BackupPlace(ClusterView cluster)
     {
-        Examined[] knowing =
-        [
-            .. cluster.Examined.Where(one =>
-                one.Root.Settings.GetValueOrDefault(nameof(LoomOptions.BackupSchedule), "").Length > 0
-            ),
-        ];
+        Examined[] knowing = [.. cluster.Examined.Where(one => one.Root.Archive is not null)];
         bool mayBeKnown =
             knowing.Any(one => ClusterView.IsVoter(one.Member))
             || cluster.Members.Any(member => ClusterView.IsVoter(member) && member.Facts is null);
@@ -103,18 +111,13 @@ internal static class SpaceRules
     {
         bool mayHaveBackups =
             cluster.Examined.Count < cluster.Members.Count
-            || cluster.Examined.Any(one =>
-                one.Root.GaveBackup || one.Root.LastBackup is not null || TakesBackups(one.Root)
-            );
+            || cluster.Examined.Any(one => one.Root.GaveBackup || one.Root.Archive is not null);
         long keys = cluster.Examined.Select(one => one.Facts.Keys).DefaultIfEmpty().Max();
         string seen = $"The cluster has {Words.Count(keys, "key")}, and no member knows of a backup.";
         return mayHaveBackups || keys == 0 ? null
             : cluster.Members.Count > 1 ? Checks.NoBackups.Warning(seen)
             : Checks.NoBackups.Note(seen);
     }
-
-    private static bool TakesBackups(RootReport member) =>
-        member.Settings.GetValueOrDefault(nameof(LoomOptions.BackupSchedule), "") is not ("" or "off");
 
     private static string Filler(ClusterView cluster)
     {

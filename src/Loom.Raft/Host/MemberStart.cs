@@ -170,6 +170,9 @@ internal sealed class MemberStart : IDisposable
     public byte[] RespondWithEntries(ReadOnlySpan<byte> request) =>
         directory.FindEntries(WantedEntries.Decode(request)).Encode();
 
+    /// <summary>Searches the files of the log for entries. Any thread may call it.</summary>
+    public LogCopies FindEntries(WantedEntries wanted) => directory.FindEntries(wanted);
+
     /// <summary>
     /// Closes and unlocks the directory. Call it last, when no thread of this member writes there any more.
     /// </summary>

@@ -73,6 +73,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     public ObserverFeed Feed { get; }
 
+    public CommittedLog Committed => new(Feed.Tail, () => Lineage, start.FindEntries);
+
     /// <inheritdoc cref="IFeedMember.IsBusy"/>
     public bool IsBusy => running?.Load.IsHigh == true;
 

@@ -205,7 +205,11 @@ internal sealed class SourceFollower
     private bool TryLeaveFor(NextHistory next)
     {
         unkept = receiver.Received > 0 ? receiver.Lineage.Position : unkept;
-        HistoryEnd end = new(HistoryEnd.Why(Dialler.ClusterId, next.Lineage.Cluster), !next.Lineage.Contains(unkept));
+        bool isSuccessor = next.Lineage.Earlier is [.., var replaced] && replaced.Id == unkept.Cluster;
+        HistoryEnd end = new(HistoryEnd.Why(Dialler.ClusterId, next.Lineage.Cluster), !next.Lineage.Contains(unkept))
+        {
+            ArchivedUntil = isSuccessor ? next.Lineage.ArchivedUntil : 0,
+        };
         while (board.Status.AppliedIndex < receiver.Received && !Stopped.Wait(5)) { }
 
         Task before = context.Options.BeforeNewHistory?.Invoke(end) ?? Task.CompletedTask;

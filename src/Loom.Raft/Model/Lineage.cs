@@ -18,7 +18,7 @@ internal readonly record struct EarlierCluster(ulong Id, ulong TokenProof);
 /// With it, a replica can tell whether an entry that an observer or a client has seen is still part of the cluster's
 /// history (rules H1 and H2). It is computed from the log alone, and is stored in checkpoints, snapshots and backups.
 /// <code>
-/// u64 cluster │ i64 index │ i64 formed at │ u64 token proof
+/// u64 cluster │ i64 index │ i64 formed at │ u64 token proof │ u64 copy of │ i64 archived until
 /// u32 n, n × (i64 term │ u64 process │ i64 first index) │ u32 n, n × (u64 cluster │ u64 token proof)
 /// </code>
 /// </summary>
@@ -46,6 +46,15 @@ internal sealed record Lineage
     public long FormedAt { get; init; }
 
     public ulong TokenProof { get; init; }
+
+    /// <summary>The id of the cluster of which this one is a restored copy, or 0 if it is no copy.</summary>
+    public ulong CopyOf { get; init; }
+
+    /// <summary>
+    /// If this cluster has replaced another from its archive, the date until which that archive is complete, in
+    /// milliseconds since 1970. Otherwise it is 0.
+    /// </summary>
+    public long ArchivedUntil { get; init; }
 
     /// <summary>The most recent terms in ascending order, including those from before a restore.</summary>
     public IReadOnlyList<LeaderTerm> Terms { get; init; } = [];
@@ -83,6 +92,13 @@ internal sealed record Lineage
     public long? TermAt(long index) =>
         index <= Index && Terms.LastOrDefault(one => one.First <= index) is { Term: > 0 } found ? found.Term : null;
 
+    /// <summary>Returns the position of a committed entry, or null where <see cref="TermAt"/> does.</summary>
+    public HistoryPosition? PositionAt(long index) =>
+        TermAt(index) is { } term ? new(Cluster, Terms.Last(one => one.Term == term).Process, term, index) : null;
+
+    /// <summary>Returns whether this is the cluster with that id, or has replaced it.</summary>
+    public bool IsOrReplaces(ulong cluster) => Cluster == cluster || Earlier.Any(one => one.Id == cluster);
+
     /// <summary>Returns whether one of the earlier clusters had the token with this hash.</summary>
     public bool HadToken(ulong tokenHash) =>
         LeaderNote.ProofOf(tokenHash) is var proof && Earlier.Any(one => one.TokenProof == proof);
@@ -119,6 +135,7 @@ internal sealed record Lineage
         {
             Index = Index,
             Terms = Terms,
+            CopyOf = isCopy ? from : 0,
             Earlier = isCopy ? [] : [.. Earlier.TakeLast(MaxEarlier - 1), new(from, TokenProof)],
         };
 
@@ -128,6 +145,8 @@ internal sealed record Lineage
         writer.Int64(Index);
         writer.Int64(FormedAt);
         writer.UInt64(TokenProof);
+        writer.UInt64(CopyOf);
+        writer.Int64(ArchivedUntil);
         writer.List(Terms, static (writer, term) =>
         {
             writer.Int64(term.Term);
@@ -150,6 +169,8 @@ internal sealed record Lineage
             Index = reader.Int64(),
             FormedAt = reader.Int64(),
             TokenProof = reader.UInt64(),
+            CopyOf = reader.UInt64(),
+            ArchivedUntil = reader.Int64(),
             Terms = reader.List(24, static (ref item) => new LeaderTerm(item.Int64(), item.UInt64(), item.Int64())),
             Earlier = reader.List(16, static (ref item) => new EarlierCluster(item.UInt64(), item.UInt64())),
         };

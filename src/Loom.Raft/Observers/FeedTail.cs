@@ -32,6 +32,18 @@ internal sealed class FeedTail
 
     public long MostBytes { get; set; } = IdleBytes;
 
+    /// <summary>
+    /// The index up to which the log is archived. Later entries stay, up to <see cref="FeedingBytes"/>.
+    /// </summary>
+    public long ArchivedIndex
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = long.MaxValue;
+
+    /// <summary>The index of the entry before the oldest one that is kept.</summary>
+    public long BaseIndex => Volatile.Read(ref baseIndex);
+
     public long LastIndex => Volatile.Read(ref lastIndex);
 
     /// <summary>Returns roughly how many bytes of memory the entries take.</summary>
@@ -80,7 +92,7 @@ internal sealed class FeedTail
             batches.Add(batch);
             bytes += batch.Bytes;
             lastIndex = batch.Last;
-            for (; bytes > MostBytes && first < batches.Count - 1; first++)
+            for (; bytes > LimitFor(batches[first]) && first < batches.Count - 1; first++)
             {
                 bytes -= batches[first].Bytes;
                 baseIndex = batches[first].Last;
@@ -125,6 +137,8 @@ internal sealed class FeedTail
 
         return new FeedBatch(entries, hash, view);
     }
+
+    private long LimitFor(in Kept oldest) => oldest.Last > ArchivedIndex ? FeedingBytes : MostBytes;
 
     private int PlaceBehind(long index) =>
         Bisection.First(first, batches.Count, (batches, index), static (at, s) => s.batches[at].Last > s.index);

@@ -55,7 +55,7 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
         {
             log.LogWarning(
                 RaftEvents.ObserverIsNewer,
-                "{Reason}. An observer has entries up to {Index} that this cluster lacks. It keeps them in a backup, which its log names",
+                "{Reason}. An observer has entries up to {Index} that this cluster lacks. Unless the archive covers that time, it keeps them in a backup, which its log names",
                 HistoryEnd.Why(observer.Cluster, own),
                 observer.Index
             );

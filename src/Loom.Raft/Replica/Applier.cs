@@ -225,13 +225,19 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// know about this process's proposals.</returns>
     public SnapshotInstalled Switch(InstallWork work)
     {
-        Restore(work.Installation.At, work.Manifest.ClusterId);
-        machine.Switch(work.Installation);
+        Switch(work.Installation, work.Manifest.ClusterId);
         Observer?.Invoke(AppliedIndex, ApplyHash);
         return new SnapshotInstalled(
             new OpenedState(AppliedIndex, AppliedTerm, ClusterTime, ApplyHash, AppliedIndex, AppliedIndex),
             SessionResponses.Of(work.Inquiry, sessions)
         );
+    }
+
+    /// <summary>Replaces the state and the sessions with those of a complete snapshot of this cluster.</summary>
+    public void Switch(IStateInstallation installation, ulong cluster)
+    {
+        Restore(installation.At, cluster);
+        machine.Switch(installation);
     }
 
     /// <summary>

@@ -19,7 +19,7 @@ internal static class NodeOptionTable
         new(
             nameof(BackupUrl),
             "",
-            "s3://BUCKET/PREFIX for the scheduled backups, in place of a folder; members may share it"
+            "s3://BUCKET/PREFIX for the continuous backups, in place of a folder; members may share it"
         );
 
     public static RangeOption<int> MaxConcurrentStreams { get; } =

@@ -37,15 +37,7 @@ internal static class ObserverSettings
         ),
         (
             "an observer keeps no file when it stops",
-            [
-                "audit-retention-bytes",
-                "backup-schedule",
-                "backup-dir",
-                "backup-url",
-                "backup-key-file",
-                "backup-keep",
-                "backup-keep-days",
-            ]
+            ["audit-retention-bytes", "backup-dir", "backup-url", "backup-key-file", "backup-keep-days"]
         ),
     ];
 

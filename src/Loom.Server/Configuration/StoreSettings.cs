@@ -39,9 +39,7 @@ internal static class StoreSettings
             AutoCompactionPeriod = compactionPeriod,
             AutoCompactionRevisions = compactionRevisions,
             BackupStorage = Storage(sources, "backup-url", url => new LoomS3Storage(url)),
-            RestoreStorage = Storage(sources, "restore-from", text =>
-                text.Contains("://", StringComparison.Ordinal) ? LoomS3Storage.OfObject(text).Storage : null
-            ),
+            LocateRestore = RestoreLocator(sources),
             HasFlag = sources.IsGiven,
             TestPeerDelays = Delays(sources),
 
@@ -66,6 +64,15 @@ internal static class StoreSettings
         // etcd computes its request timeout by the same formula.
         options.RequestTimeout = TimeSpan.FromSeconds(5) + (2 * options.ElectionTimeout);
         return options;
+    }
+
+    private static Func<CancellationToken, Task<(LoomBackupStorage, string)>>? RestoreLocator(SettingSources sources)
+    {
+        string url = sources.Text("restore-from");
+        bool isUrl =
+            url.Contains("://", StringComparison.Ordinal)
+            && Storage(sources, "restore-from", text => new LoomS3Storage(text)) is not null;
+        return isUrl ? token => LoomS3Storage.LocateAsync(url, token) : null;
     }
 
     private static LoomS3Storage? Storage(SettingSources sources, string flag, Func<string, LoomS3Storage?> parse)

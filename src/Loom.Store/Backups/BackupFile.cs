@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Snapshots;
 using Loom.Store.Model;
 using Loom.Store.Snapshots;
 
@@ -26,17 +27,17 @@ internal static class BackupFile
             InspectedBackup backup = await ReadAsync(
                     source,
                     keys,
-                    async archive =>
+                    async opened =>
                     {
                         InspectedBackup found = await BackupInspection
-                            .RunAsync(source.Path, archive.Content, read, cancellationToken)
+                            .RunAsync(source.Path, opened.Content, read, cancellationToken)
                             .ConfigureAwait(false);
                         return found with
                         {
                             Report = found.Report with
                             {
-                                EncryptionKeyId = archive.KeyId,
-                                SizeBytes = archive.File.ReceivedBytes,
+                                EncryptionKeyId = opened.KeyId,
+                                SizeBytes = opened.File.ReceivedBytes,
                             },
                         };
                     },
@@ -109,11 +110,10 @@ internal static class BackupFile
             await ReadChunksAsync(source, keys, static (_, _) => { }, cancellationToken).ConfigureAwait(false)
         );
 
-    /// <summary>Returns the cluster, the revision and the number of keys from the start of a backup, without reading or
-    /// verifying the rest.</summary>
+    /// <summary>Returns the description at the start of a backup, without reading or verifying the rest.</summary>
     /// <exception cref="RaftException">CannotOpen: the keys do not fit, or a newer version made it. Corruption: the
     /// start is damaged.</exception>
-    public static Task<(ulong Cluster, long Revision, long Keys)> ReadStartAsync(
+    public static Task<SnapshotManifest> ReadStartAsync(
         BackupSource source,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken
@@ -121,12 +121,12 @@ internal static class BackupFile
         ReadAsync(
             source,
             keys,
-            async archive =>
+            async opened =>
             {
                 using BackupReader reader = await BackupReader
-                    .OpenAsync(archive.Content, cancellationToken)
+                    .OpenAsync(opened.Content, cancellationToken)
                     .ConfigureAwait(false);
-                return (reader.Description.ClusterId, reader.Header.State.Revision, reader.Header.LiveKeys);
+                return reader.Description;
             },
             cancellationToken
         );
@@ -147,7 +147,7 @@ internal static class BackupFile
         try
         {
             string? keyId = KeyIdOf(head.Span);
-            return (keyId is not null || head.Span.StartsWith(BackupArchive.MagicBytes), keyId);
+            return (keyId is not null || head.Span.StartsWith(BackupFormat.MagicBytes), keyId);
         }
         catch (RaftException)
         {
@@ -180,26 +180,16 @@ internal static class BackupFile
         return new FileStream(path, options);
     }
 
-    /// <summary>
-    /// Throws if a scheduled backup's name does not match its content. Listings and retention trust the name, so a
-    /// wrong name could make an old backup look like the newest.
-    /// </summary>
+    /// <summary>Throws if a base's name does not match its content. A reader chooses a base by its name.</summary>
     private static void RequireName(BackupSource source, LoomBackupReport found)
     {
         if (
-            BackupName.Parse(Path.GetFileName(source.Name)) is { } name
-            && name with
-            {
-                Cluster = found.ClusterId,
-                Revision = found.Revision.Number,
-                Keys = found.KeyCount,
-            }
-                is var right
-            && right != name
+            ArchiveFile.Parse(Path.GetFileName(source.Name)) is { } name
+            && (name.Cluster, name.Last, name.Revision) != (found.ClusterId, found.Index, found.Revision.Number)
         )
         {
             throw RaftException.Corruption(
-                $"The backup is not what its name says: it has revision {right.Revision} of the cluster {right.Cluster:x}, with {right.Keys} keys. Use another backup, or rename it to {right}."
+                $"The backup is not what its name says: it has revision {found.Revision} of the cluster {found.ClusterId:x}. Move it out of the archive."
             );
         }
     }
@@ -220,7 +210,7 @@ internal static class BackupFile
         head.StartsWith(SegmentCipher.Magic) ? SegmentCipher.KeyIdOf(head) : null;
 
     /// <summary>
-    /// Passes each chunk to <paramref name="take"/>, with the number of bytes read. Returns the archive's digest.
+    /// Passes each chunk to <paramref name="take"/>, with the number of bytes read. Returns the backup's digest.
     /// </summary>
     private static Task<byte[]> ReadChunksAsync(
         BackupSource source,
@@ -231,10 +221,10 @@ internal static class BackupFile
         ReadAsync(
             source,
             keys,
-            async archive =>
+            async opened =>
             {
                 using BackupReader reader = await BackupReader
-                    .OpenAsync(archive.Content, cancellationToken)
+                    .OpenAsync(opened.Content, cancellationToken)
                     .ConfigureAwait(false);
                 while (await reader.NextAsync().ConfigureAwait(false) is { } chunk)
                 {
@@ -251,10 +241,10 @@ internal static class BackupFile
     /// the file.
     /// </summary>
     /// <exception cref="RaftException">CannotOpen: the keys do not fit. Corruption: the head is damaged.</exception>
-    private static async Task<T> ReadAsync<T>(
+    public static async Task<T> ReadAsync<T>(
         BackupSource source,
         LoomBackupKeys? keys,
-        Func<OpenArchive, Task<T>> read,
+        Func<OpenBackup, Task<T>> read,
         CancellationToken cancellationToken
     )
     {
@@ -267,27 +257,27 @@ internal static class BackupFile
             {
                 file.Skip(head.Length);
                 using DecryptingStream decrypted = new(file, new SegmentCipher(KeyFor(keyId, keys), head));
-                return await read(new OpenArchive(decrypted, keyId, file)).ConfigureAwait(false);
+                return await read(new OpenBackup(decrypted, keyId, file)).ConfigureAwait(false);
             }
 
             // A caller that passes keys expects a file that only a holder of a key can have made, so refuse a plain
             // one.
             if (keys is not null)
             {
-                throw head.StartsWith(BackupArchive.MagicBytes)
+                throw head.StartsWith(BackupFormat.MagicBytes)
                     ? Refused(
                         "The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out of loom backup restore (LoomBackup.RestoreAsync). Then start the member with its key, and without --restore-from (LoomOptions.RestoreFrom)."
                     )
-                    : BackupArchive.Damaged(0, "it does not begin as an encrypted backup of Loom does");
+                    : BackupFormat.Damaged(0, "it does not begin as an encrypted backup of Loom does");
             }
 
-            return await read(new OpenArchive(file, KeyId: null, file)).ConfigureAwait(false);
+            return await read(new OpenBackup(file, KeyId: null, file)).ConfigureAwait(false);
         }
     }
 
     /// <summary>A backup file that is open for reading.</summary>
-    /// <param name="Content">The archive, which is decrypted while it is read.</param>
+    /// <param name="Content">The backup, which is decrypted while it is read.</param>
     /// <param name="KeyId">The id of the key that decrypts it, or null if it is not encrypted.</param>
     /// <param name="File">The bytes as the storage has them.</param>
-    private sealed record OpenArchive(Stream Content, string? KeyId, StorageDownload File);
+    public sealed record OpenBackup(Stream Content, string? KeyId, StorageDownload File);
 }

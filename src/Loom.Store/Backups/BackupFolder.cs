@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
 using Loom.Raft.Platform;
 using Loom.Store.Model;
@@ -45,7 +46,6 @@ internal sealed class BackupFolder : LoomBackupStorage
                 Name = file.Name,
                 SizeBytes = file.Length,
                 LastModified = file.LastWriteTimeUtc,
-                IsLink = file.LinkTarget is not null,
             };
         }
     }
@@ -186,11 +186,12 @@ internal sealed class BackupFolder : LoomBackupStorage
         CancellationToken cancellationToken
     )
     {
-        byte[] buffer = new byte[BackupFile.BufferBytes];
+        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(BackupFile.BufferBytes);
+        Memory<byte> buffer = rented.Memory;
         long flushed = 0;
         while (await content.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and int count)
         {
-            await file.WriteAsync(buffer.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
+            await file.WriteAsync(buffer[..count], cancellationToken).ConfigureAwait(false);
             if (file.Position - flushed >= FlushBytes)
             {
                 Posix.FlushData(path, file.SafeFileHandle);

@@ -1,24 +1,15 @@
 using Loom.Raft;
+using Loom.Raft.Snapshots;
+using Loom.Store.State;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Lists and describes the backups in a storage, and finds the one that should be restored.</summary>
+/// <summary>Lists and describes what can be restored from a storage.</summary>
 internal static class BackupListing
 {
     /// <summary>
-    /// The gap in revisions that marks a cluster as restored from another. It is half of what a restore adds by
-    /// default.
-    /// </summary>
-    private const long SuccessorGap = 500_000_000;
-
-    /// <summary>
-    /// A restored cluster counts as only a trial if the old cluster still wrote a backup this long after its last one.
-    /// </summary>
-    private static readonly TimeSpan SuccessorSilence = TimeSpan.FromDays(1);
-
-    /// <summary>
-    /// Returns all backups in a storage, oldest first. The keys are needed only to describe encrypted backups that lack
-    /// the name of a scheduled one.
+    /// Returns the single backups, oldest first, and then the periods of the archive. The keys are needed only to describe
+    /// encrypted single backups.
     /// </summary>
     public static async Task<List<LoomBackupFile>> OfAsync(
         GuardedStorage storage,
@@ -28,7 +19,11 @@ internal static class BackupListing
     {
         List<LoomBackupFile> backups = [];
         List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
-        foreach (LoomBackupStorageEntry file in files.Where(IsPublished))
+        foreach (
+            LoomBackupStorageEntry file in files.Where(file =>
+                IsPublished(file) && ArchiveFile.Parse(file.Name) is null
+            )
+        )
         {
             if (await DescribeAsync(storage, file, keys, cancellationToken).ConfigureAwait(false) is { } backup)
             {
@@ -36,126 +31,37 @@ internal static class BackupListing
             }
         }
 
-        return [.. backups.OrderBy(file => file.Time).ThenBy(file => file.Path, StringComparer.Ordinal)];
-    }
-
-    /// <summary>
-    /// Returns the backups whose cluster can be determined. It does not open a file whose name gives the cluster,
-    /// because another member may have made that file readable only for itself.
-    /// </summary>
-    public static async Task<List<LoomBackupFile>> IdentifiedAsync(
-        GuardedStorage storage,
-        LoomBackupKeys? keys,
-        CancellationToken cancellationToken
-    )
-    {
-        List<LoomBackupFile> backups = [];
-        List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
-        foreach (LoomBackupStorageEntry file in files.Where(IsPublished))
+        backups = [.. backups.OrderBy(file => file.Time).ThenBy(file => file.Path, StringComparer.Ordinal)];
+        foreach (ArchiveGeneration generation in ArchiveListing.Of(files).Generations)
         {
-            LoomBackupFile? backup = BackupName.Parse(file.Name) is { } name
-                ? Named(storage, file, name)
-                : await DescribeAsync(storage, file, keys, cancellationToken).ConfigureAwait(false);
-            if (backup?.ClusterId is not null)
+            foreach ((ArchiveFile from, ArchiveFile until) in generation.Periods())
             {
-                backups.Add(backup);
+                (_, string? keyId) = await BackupFile
+                    .IdentifyAsync(storage, from.Name, cancellationToken)
+                    .ConfigureAwait(false);
+                long bytes = generation
+                    .Files.Where(file => file.Last >= from.Last && file.Last <= until.Last)
+                    .Sum(file => file.Bytes);
+                backups.Add(
+                    new LoomBackupFile
+                    {
+                        Path = storage.Location,
+                        Name = "",
+                        SizeBytes = bytes,
+                        RestorableFrom = from.Time,
+                        Time = until.Date > from.Date ? until.Time : from.Time,
+                        ClusterId = from.Cluster,
+                        Revision = new Revision(until.Revision),
+                        EncryptionKeyId = keyId,
+                    }
+                );
             }
         }
 
         return backups;
     }
 
-    /// <summary>
-    /// Returns the scheduled backups in the same folder or prefix as this backup. It reads only their names.
-    /// </summary>
-    public static async Task<List<LoomBackupFile>> BesideAsync(BackupSource backup, CancellationToken cancellationToken)
-    {
-        GuardedStorage place = backup.Storage.IsFolder
-            ? new GuardedStorage(new BackupFolder(Path.GetDirectoryName(Path.GetFullPath(backup.Path))!))
-            : backup.Storage;
-        List<LoomBackupStorageEntry> files = await place.ListAsync(cancellationToken).ConfigureAwait(false);
-        return
-        [
-            .. from file in files
-            let parsed = BackupName.Parse(file.Name)
-            where parsed is not null
-            select Named(place, file, parsed),
-        ];
-    }
-
-    /// <summary>
-    /// Returns the backup that should be restored, or null if there is none. That is the backup with the highest
-    /// revision of the cluster that wrote last.
-    /// </summary>
-    /// <remarks>
-    /// Time alone cannot decide, because a clock can be wrong, and a copy of an old file looks new. There is one
-    /// exception. If a member has since taken a backup with a lower revision, the disks were reset to older copies, and
-    /// that later backup continues the history.
-    /// </remarks>
-    public static LoomBackupFile? Newest(IReadOnlyList<LoomBackupFile> files)
-    {
-        if (Highest(files, OfLatestCluster(files)) is not { } highest)
-        {
-            return null;
-        }
-
-        LoomBackupFile[] scheduled =
-        [
-            .. files.Where(file => file.ClusterId == highest.ClusterId && file.MemberName is not null),
-        ];
-        return scheduled
-            .Where(file => file.Time > highest.Time && file.Time <= DateTimeOffset.UtcNow)
-            .Where(file =>
-                scheduled.Any(earlier =>
-                    earlier.MemberName == file.MemberName
-                    && earlier.Time < file.Time
-                    && earlier.Revision > file.Revision
-                )
-            )
-            .MaxBy(file => file.Time)
-            ?? highest;
-    }
-
-    /// <summary>
-    /// Returns a text that explains why another backup than <paramref name="newest"/> may be the right one, or null if
-    /// there is no doubt. The text lacks its final period.
-    /// </summary>
-    public static string? Doubt(IReadOnlyList<LoomBackupFile> files, LoomBackupFile newest) =>
-        Highest(files, newest) is { } highest && highest.Revision > newest.Revision
-            ? $"{highest.Path} is older, and has a higher revision. So the members went back to older copies of their disks, or their date was wrong. In the second case, restore that file"
-        : files.MaxBy(file => file.Time) is { } last && last.ClusterId != newest.ClusterId
-            ? $"{last.Path} is newer, and is of a cluster that a restore seems to have replaced. If that restore was only a trial, restore that file"
-        : null;
-
-    /// <summary>
-    /// Returns a backup of the cluster that wrote last, or of that cluster's successor. The members of a replaced
-    /// cluster may come back and write more backups (rule H4). A successor is recognized by its revision, which the
-    /// restore has raised far above the old one.
-    /// </summary>
-    private static LoomBackupFile? OfLatestCluster(IReadOnlyList<LoomBackupFile> files)
-    {
-        if (files.MaxBy(file => file.Time) is not { } last)
-        {
-            return null;
-        }
-
-        DateTimeOffset began = files.Where(file => file.ClusterId == last.ClusterId).Min(file => file.Time);
-        IEnumerable<LoomBackupFile> successors = files
-            .GroupBy(file => file.ClusterId)
-            .Where(cluster => cluster.Key != last.ClusterId && cluster.Min(file => file.Time) > began)
-            .SelectMany(cluster => cluster)
-            .Where(file => file.Revision?.Number - last.Revision?.Number >= SuccessorGap)
-            .Where(file => last.Time - file.Time < SuccessorSilence);
-        return successors.MaxBy(file => file.Time) ?? last;
-    }
-
-    private static LoomBackupFile? Highest(IReadOnlyList<LoomBackupFile> files, LoomBackupFile? sibling) =>
-        files.Where(file => file.ClusterId == sibling!.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time));
-
-    /// <summary>
-    /// Describes one file, or returns null if it is not a backup. A file with the name of a scheduled backup is
-    /// described even if it is damaged, so that a test of the backups finds the damage.
-    /// </summary>
+    /// <summary>Describes one file, or returns null if it is not a backup.</summary>
     private static async Task<LoomBackupFile?> DescribeAsync(
         GuardedStorage storage,
         LoomBackupStorageEntry file,
@@ -170,17 +76,12 @@ internal static class BackupListing
                 file.SizeBytes > 0
                     ? await BackupFile.IdentifyAsync(storage, file.Name, cancellationToken).ConfigureAwait(false)
                     : (false, null);
-            if (BackupName.Parse(file.Name) is { } name)
-            {
-                return Named(storage, file, name) with { EncryptionKeyId = keyId };
-            }
-
             if (!isBackup)
             {
                 return null;
             }
 
-            LoomBackupFile backup = Unnamed(storage, file) with { EncryptionKeyId = keyId };
+            LoomBackupFile backup = Listed(storage, file) with { EncryptionKeyId = keyId };
             return await WithStartAsync(
                     backup,
                     storage.SourceOf(file.Name),
@@ -192,7 +93,7 @@ internal static class BackupListing
         catch (Exception exception)
             when (exception is FileNotFoundException || (IsForeign(storage, file) && BackupFile.IsOfOneFile(exception)))
         {
-            // Retention has just deleted the file, or it belongs to another program.
+            // The file has just been deleted, or it belongs to another program.
             return null;
         }
     }
@@ -200,23 +101,13 @@ internal static class BackupListing
     private static bool IsPublished(LoomBackupStorageEntry file) =>
         !file.Name.EndsWith(LoomBackupStorage.TemporarySuffix, StringComparison.Ordinal);
 
-    private static LoomBackupFile Unnamed(GuardedStorage storage, LoomBackupStorageEntry file) =>
+    private static LoomBackupFile Listed(GuardedStorage storage, LoomBackupStorageEntry file) =>
         new()
         {
             Path = storage.PathOf(file.Name),
             Name = file.Name,
             SizeBytes = file.SizeBytes,
             Time = file.LastModified,
-        };
-
-    private static LoomBackupFile Named(GuardedStorage storage, LoomBackupStorageEntry file, BackupName name) =>
-        Unnamed(storage, file) with
-        {
-            Time = name.Time,
-            MemberName = name.Member,
-            ClusterId = name.Cluster,
-            Revision = new Revision(name.Revision),
-            KeyCount = name.Keys,
         };
 
     private static async Task<LoomBackupFile> WithStartAsync(
@@ -228,10 +119,16 @@ internal static class BackupListing
     {
         try
         {
-            (ulong cluster, long revision, long live) = await BackupFile
+            SnapshotManifest start = await BackupFile
                 .ReadStartAsync(source, keys, cancellationToken)
                 .ConfigureAwait(false);
-            return file with { ClusterId = cluster, Revision = new Revision(revision), KeyCount = live };
+            StateHeader header = StateHeader.Decode(start.Header.Span);
+            return file with
+            {
+                ClusterId = start.ClusterId,
+                Revision = new Revision(header.State.Revision),
+                KeyCount = header.LiveKeys,
+            };
         }
         catch (RaftException)
         {

@@ -7,8 +7,7 @@ namespace Loom.Store.Backups;
 
 /// <summary>
 /// Tests a backup by restoring it without storing it. It runs the steps of a real restore, up to the finished key index
-/// and lease table, but discards each record after verifying it. So no decrypted byte reaches a disk, and the test
-/// needs no disk space.
+/// and lease table, but discards each record after verifying it. So the test of a single backup needs no disk space.
 /// </summary>
 internal static class BackupRehearsal
 {
@@ -17,20 +16,20 @@ internal static class BackupRehearsal
     /// describes. CannotOpen: the keys do not fit, or a newer version made the backup.</exception>
     public static async Task<LoomBackupReport> RunAsync(
         BackupSource source,
+        ArchiveTarget target,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken
     )
     {
-        InspectedBackup backup = await BackupFile
-            .InspectAsync(source, keys, read: null, cancellationToken)
+        using BackupState state = await BackupState
+            .OpenAsync(source, target, keys, read: null, cancellationToken)
             .ConfigureAwait(false);
+        InspectedBackup backup = state.Backup;
         try
         {
             using Nowhere records = new();
             using StateInstallation installation = new(backup.Description.At, backup.Header, records, static () => { });
-            await BackupFile
-                .InstallAsync(source, keys, backup, installation, read: null, cancellationToken)
-                .ConfigureAwait(false);
+            await state.InstallAsync(installation, read: null, cancellationToken).ConfigureAwait(false);
             return backup.Report;
         }
         catch (RaftException exception)

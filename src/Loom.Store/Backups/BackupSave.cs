@@ -35,12 +35,6 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
     /// <summary>The function that writes the content of the backup to the given stream.</summary>
     public required Func<Stream, Task> Fill { get; init; }
 
-    /// <summary>
-    /// The function that reads the temporary file back, and throws if it is not a good backup. Its second argument is
-    /// the hash of the archive that was sent.
-    /// </summary>
-    public required Func<BackupSource, string, Task<LoomBackupReport>> Test { get; init; }
-
     /// <summary>Saves the backup. After a failure or a cancellation, it removes what it has written.</summary>
     public async Task<LoomBackupReport> RunAsync(CancellationToken cancellationToken)
     {
@@ -65,13 +59,14 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
         try
         {
             string hash = await WriteAsync(cancellationToken).ConfigureAwait(false);
-            LoomBackupReport report = await Test(storage.SourceOf(part), hash).ConfigureAwait(false);
+            LoomBackupReport report = await VerifyWrittenAsync(storage.SourceOf(part), Keys, hash, cancellationToken)
+                .ConfigureAwait(false);
             await PublishAsync(report, cancellationToken).ConfigureAwait(false);
             return report with { Path = storage.PathOf(name) };
         }
         catch (Exception exception)
         {
-            // If a bad file keeps the final name, the part stays too: it lets OwnBackups see that the file is cut off.
+            // If a bad file keeps the final name, the part stays too: it may be the only intact copy.
             bool removesName =
                 removesNameOnFailure && exception is not LoomException { Code: LoomErrorCode.TargetExists };
             if (!removesName || await storage.TryCleanUpAsync(name).ConfigureAwait(false))
@@ -84,16 +79,16 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
     }
 
     /// <summary>
-    /// Writes the temporary file, and returns the hash of the archive, which is the archive's last bytes.
+    /// Writes the temporary file, and returns the hash of the backup, which is the backup's last bytes.
     /// </summary>
     private async Task<string> WriteAsync(CancellationToken cancellationToken)
     {
-        byte[] hash = new byte[BackupArchive.DigestBytes];
+        byte[] hash = new byte[BackupFormat.DigestBytes];
         async Task FillAsync(Stream upload)
         {
             using EncryptingStream? encrypting = EncryptingStream.Create(upload, Keys);
-            using TailRecorder archive = new(encrypting ?? upload, hash);
-            await Fill(archive).ConfigureAwait(false);
+            using TailRecorder content = new(encrypting ?? upload, hash);
+            await Fill(content).ConfigureAwait(false);
             if (encrypting is not null)
             {
                 await encrypting.CompleteAsync(cancellationToken).ConfigureAwait(false);
@@ -184,5 +179,26 @@ internal sealed class BackupSave(GuardedStorage storage, string name)
             buffer.Span[^count..].CopyTo(tail.AsSpan(tail.Length - count));
             return target.WriteAsync(buffer, cancellationToken);
         }
+    }
+
+    /// <summary>
+    /// Verifies a backup that was just written, and checks by its hash that it is that very backup. A storage that
+    /// fails to replace a leftover file would return an intact backup, but an older one.
+    /// </summary>
+    private static async Task<LoomBackupReport> VerifyWrittenAsync(
+        BackupSource part,
+        LoomBackupKeys? keys,
+        string hash,
+        CancellationToken cancellationToken
+    )
+    {
+        InspectedBackup backup = await BackupFile
+            .InspectAsync(part, keys, read: null, cancellationToken)
+            .ConfigureAwait(false);
+        return backup.Report.Hash == hash
+            ? backup.Report
+            : throw new IOException(
+                $"{part.Path} holds another backup than the one that was just written. Check the storage."
+            );
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Loom.Raft;
 using Loom.Store.Snapshots;
 
@@ -13,12 +14,13 @@ namespace Loom.Store.Backups;
 internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : AsyncForwardStream
 {
     // One byte more than a segment: that byte shows whether another segment follows.
-    private readonly byte[] segment = new byte[SegmentCipher.SegmentBytes + 1];
-    private readonly byte[] text = new byte[SegmentCipher.SegmentBytes];
+    private readonly byte[] segment = ArrayPool<byte>.Shared.Rent(SegmentCipher.SegmentBytes + 1);
+    private readonly byte[] text = ArrayPool<byte>.Shared.Rent(SegmentCipher.SegmentBytes);
     private ReadOnlyMemory<byte> unread;
     private long offset = SegmentCipher.HeadBytes;
     private int ahead;
     private bool hasEnded;
+    private bool isDisposed;
 
     public override bool CanRead => true;
 
@@ -43,8 +45,11 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : As
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing)
+        if (disposing && !isDisposed)
         {
+            isDisposed = true;
+            ArrayPool<byte>.Shared.Return(segment);
+            ArrayPool<byte>.Shared.Return(text);
             cipher.Dispose();
         }
 
@@ -58,7 +63,7 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : As
         ReadOnlySpan<byte> whole = segment.AsSpan(0, Math.Min(got, full));
         if (whole.Length < SegmentCipher.TagBytes)
         {
-            throw BackupArchive.Damaged(offset + got, "it ends too early");
+            throw BackupFormat.Damaged(offset + got, "it ends too early");
         }
 
         if (!cipher.TryDecrypt(whole, isLast, text))
@@ -79,8 +84,8 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : As
     /// </summary>
     private RaftException Damage(ReadOnlySpan<byte> whole, bool isLast) =>
         cipher.TryDecrypt(whole, !isLast, text)
-            ? BackupArchive.Damaged(offset + whole.Length, isLast ? "it ends too early" : "something follows its end")
-            : BackupArchive.Damaged(
+            ? BackupFormat.Damaged(offset + whole.Length, isLast ? "it ends too early" : "something follows its end")
+            : BackupFormat.Damaged(
                 offset,
                 isLast
                     ? "the key is right, but the last encrypted segment was changed, or the file ends too early"

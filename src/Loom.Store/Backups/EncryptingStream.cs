@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Loom.Store.Backups;
 
 /// <summary>
@@ -8,7 +10,7 @@ internal sealed class EncryptingStream : AsyncForwardStream
 {
     private readonly Stream target;
     private readonly SegmentCipher cipher;
-    private readonly byte[] segment = new byte[SegmentCipher.SegmentBytes];
+    private readonly IMemoryOwner<byte> segment = MemoryPool<byte>.Shared.Rent(SegmentCipher.SegmentBytes);
     private ReadOnlyMemory<byte> unsentHead;
     private int filled;
 
@@ -46,7 +48,7 @@ internal sealed class EncryptingStream : AsyncForwardStream
             }
 
             int count = Math.Min(Room, buffer.Length);
-            buffer[..count].CopyTo(segment.AsMemory(filled));
+            buffer[..count].CopyTo(segment.Memory[filled..]);
             filled += count;
             buffer = buffer[count..];
         }
@@ -60,6 +62,7 @@ internal sealed class EncryptingStream : AsyncForwardStream
         if (disposing)
         {
             cipher.Dispose();
+            segment.Dispose();
         }
 
         base.Dispose(disposing);
@@ -73,7 +76,7 @@ internal sealed class EncryptingStream : AsyncForwardStream
             unsentHead = default;
         }
 
-        Memory<byte> whole = segment.AsMemory(0, filled + SegmentCipher.TagBytes);
+        Memory<byte> whole = segment.Memory[..(filled + SegmentCipher.TagBytes)];
         cipher.Encrypt(whole.Span, isLast);
         filled = 0;
         await target.WriteAsync(whole, cancellationToken).ConfigureAwait(false);

@@ -9,7 +9,7 @@ namespace Loom.Store.Backups;
 /// </summary>
 internal sealed class GuardedStorage(LoomBackupStorage storage)
 {
-    private const int DownloadBufferBytes = 256 << 10;
+    private const int DownloadBufferBytes = 64 << 10;
 
     public string Location => storage.Location;
 
@@ -143,6 +143,14 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
         }
     }
 
+    /// <inheritdoc cref="LoomBackupStorage.PutAsync"/>
+    public Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        StorageCall call = new($"write {name}", storage.Timeout, token => storage.PutAsync(name, content, token));
+        return call.WaitAsync(cancellationToken);
+    }
+
     public Task DeleteAsync(string name, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -204,5 +212,8 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
 /// <summary>A backup in a storage, which can be read more than once.</summary>
 internal sealed record BackupSource(GuardedStorage Storage, string Name)
 {
-    public string Path => Storage.PathOf(Name);
+    /// <summary>Whether this stands for the archive in the storage, and not for one file.</summary>
+    public bool IsArchive => Name.Length == 0;
+
+    public string Path => IsArchive ? Storage.Location : Storage.PathOf(Name);
 }

@@ -1,6 +1,9 @@
 namespace Loom.Administration;
 
-/// <summary>Describes a listed backup from its name and its first bytes. The backup has not been verified.</summary>
+/// <summary>
+/// Describes a single backup, or a period in which an archive can be restored to any time. It comes from names and
+/// first bytes, and nothing has been verified.
+/// </summary>
 public sealed record LoomBackupFile
 {
     /// <summary>
@@ -10,6 +13,7 @@ public sealed record LoomBackupFile
 
     /// <summary>
     /// The name without its folder or prefix. The methods of <see cref="LoomBackup"/> take it together with a storage.
+    /// It is empty for an archive.
     /// </summary>
     public required string Name { get; init; }
 
@@ -17,26 +21,23 @@ public sealed record LoomBackupFile
     public required long SizeBytes { get; init; }
 
     /// <summary>
-    /// When the backup was started, if it is a scheduled one. For any other backup, it is when the file was last
-    /// written.
+    /// When a single backup was written, or until when this period of an archive is complete.
     /// </summary>
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>
-    /// The name of the member that took this scheduled backup, or null if the backup was saved by hand or renamed.
-    /// </summary>
-    public string? MemberName { get; init; }
+    /// <summary>When this period of an archive starts, or null for a single backup.</summary>
+    public DateTimeOffset? RestorableFrom { get; init; }
 
     /// <summary>
-    /// The id of the cluster from which the backup was taken. It is null if the backup was saved by hand or renamed,
-    /// and its start is damaged or encrypted with a key that the listing did not get.
+    /// The id of the cluster from which the backup was taken. It is null if the start of a single backup
+    /// is damaged or encrypted with a key that the listing did not get.
     /// </summary>
     public ulong? ClusterId { get; init; }
 
     /// <summary>The revision at which the backup was taken, or null if <see cref="ClusterId"/> is null.</summary>
     public Revision? Revision { get; init; }
 
-    /// <summary>The number of keys in the backup, or null if <see cref="ClusterId"/> is null.</summary>
+    /// <summary>The number of keys in a single backup, or null if that is not known.</summary>
     public long? KeyCount { get; init; }
 
     /// <summary>

@@ -83,12 +83,12 @@ internal sealed class SegmentCipher : IDisposable
     {
         if (head.Length < HeadBytes)
         {
-            throw BackupArchive.Damaged(head.Length, "it ends too early");
+            throw BackupFormat.Damaged(head.Length, "it ends too early");
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(head[16..]) != Crc32C.Continue(0, head[..16]))
         {
-            throw BackupArchive.Damaged(16, "its checksum does not match");
+            throw BackupFormat.Damaged(16, "its checksum does not match");
         }
 
         if (BinaryPrimitives.ReadUInt16LittleEndian(head[4..]) is not Format and var format)
@@ -100,7 +100,7 @@ internal sealed class SegmentCipher : IDisposable
 
         return head[PreambleBytes] == SchemeHeaderBytes
             ? Convert.ToHexStringLower(head.Slice(8, KeyIdBytes))
-            : throw BackupArchive.Damaged(PreambleBytes, "its header has a wrong length");
+            : throw BackupFormat.Damaged(PreambleBytes, "its header has a wrong length");
     }
 
     /// <summary>Encrypts the next segment in place. Its last <see cref="TagBytes"/> become the tag.</summary>

@@ -102,10 +102,7 @@ internal sealed class MemberInspector : IDisposable
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);
-        (DateTimeOffset Began, long Keys)? backup = replica.LastBackup();
-        root.LastBackup = backup?.Began;
-        root.IsLastBackupEmpty = backup?.Keys == 0;
-        root.BackupProblem = replica.BackupProblem();
+        root.Archive = replica.Archive;
         root.GaveBackup = replica.Events?.HasGivenBackupSince(DateTimeOffset.UtcNow.AddDays(-7)) == true;
         root.TopWriter = replica.Observer?.Writers.Top() is { MayFlood: true } top ? top : null;
         long erase = replica.Machine.Current.EraseRevision;

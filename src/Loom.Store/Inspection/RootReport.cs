@@ -1,5 +1,6 @@
 using Loom.Raft.Model;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 
 namespace Loom.Store.Inspection;
 
@@ -116,14 +117,8 @@ internal sealed record RootReport
     /// <summary>Whether an import from etcd has started and not finished.</summary>
     public bool IsImporting { get; set; }
 
-    /// <summary>Why the scheduled backups fail, or null if they work or none are scheduled.</summary>
-    public string? BackupProblem { get; set; }
-
-    /// <summary>When the newest scheduled backup started, or null if there is none.</summary>
-    public DateTimeOffset? LastBackup { get; set; }
-
-    /// <summary>Whether the newest scheduled backup holds no key.</summary>
-    public bool IsLastBackupEmpty { get; set; }
+    /// <summary>The state of the continuous backups, or null if the member has no place for them.</summary>
+    public ArchiveStatus? Archive { get; set; }
 
     public double ElectionTimeoutMilliseconds { get; set; }
 

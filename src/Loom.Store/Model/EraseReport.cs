@@ -14,7 +14,7 @@ public sealed record EraseReport
     public required IReadOnlyList<ErasedReplica> Replicas { get; init; }
 
     /// <summary>
-    /// The paths or URLs of copies that Loom knows of and does not change: scheduled backups from before the erase,
+    /// The paths or URLs of copies that Loom knows of and does not change: backups from before the erase,
     /// data directories that were put aside, and the audit feed, which names keys. Delete them yourself when you can do
     /// without them.
     /// </summary>

@@ -14,8 +14,15 @@ public sealed record LoomBackupReport
     /// <summary>
     /// The SHA-256 hash that identifies the backup, in hexadecimal digits. It covers the decrypted content without its
     /// last 32 bytes, which store the hash. So it differs from what <c>sha256sum</c> prints for the file.
+    /// For an archive, the hash identifies the state that was replayed.
     /// </summary>
     public required string Hash { get; init; }
+
+    /// <summary>
+    /// For a state from an archive, the time until which it has every acknowledged write. It is null for a single
+    /// backup, and for a state that was chosen by its revision.
+    /// </summary>
+    public DateTimeOffset? CompleteUntil { get; init; }
 
     /// <summary>The id of the key that encrypts the backup, or null if the backup is not encrypted.</summary>
     public string? EncryptionKeyId { get; init; }

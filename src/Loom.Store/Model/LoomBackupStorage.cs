@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Collections.Concurrent;
+using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 
 namespace Loom.Administration;
@@ -11,7 +13,7 @@ namespace Loom.Administration;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Implement the five abstract methods. Loom does the rest: encryption, tests, the schedule and retention. To save the
+/// Implement the five abstract methods. Loom does the rest: encryption, tests, the archive and retention. To save the
 /// backup NAME, Loom calls <see cref="WriteAsync(string, Stream, CancellationToken)"/> for NAME.part, reads that file
 /// back and tests it, calls <see cref="PublishAsync"/>, reads NAME back, deletes NAME.part, and looks for NAME in
 /// <see cref="ListAsync"/>. Old backups are deleted only after all of that has succeeded.
@@ -132,6 +134,22 @@ public abstract class LoomBackupStorage
     /// <param name="name">The name of a temporary file or of a backup.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public abstract Task DeleteAsync(string name, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Stores a small file atomically, and returns when it is durable. Loom calls it about once a second, for a piece of
+    /// the archive. The default writes, publishes and deletes a temporary file; override it if one request can do that.
+    /// </summary>
+    /// <param name="name">The final name. If such a file exists, it is from a retry and may be replaced.</param>
+    /// <param name="content">The bytes, usually less than 9 MiB. Do not use them after you have returned.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public virtual async Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        string temporaryName = name + TemporarySuffix;
+        using Stream stream = PipeReader.Create(new ReadOnlySequence<byte>(content)).AsStream();
+        await WriteAsync(temporaryName, stream, content.Length, cancellationToken).ConfigureAwait(false);
+        await PublishAsync(temporaryName, name, overwrite: true, cancellationToken).ConfigureAwait(false);
+        await DeleteAsync(temporaryName, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Returns the length of a file in bytes. The default searches <see cref="ListAsync"/>; override it to save that

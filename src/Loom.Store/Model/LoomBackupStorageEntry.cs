@@ -15,7 +15,4 @@ public sealed record LoomBackupStorageEntry
 
     /// <summary>When the file was last written. It orders the backups that were saved by hand.</summary>
     public required DateTimeOffset LastModified { get; init; }
-
-    /// <summary>Whether the entry is a symbolic link in a folder. Retention never deletes a link.</summary>
-    internal bool IsLink { get; init; }
 }

@@ -307,52 +307,50 @@ public sealed class LoomOptions
     public int PasswordCost { get; set; }
 
     /// <summary>
-    /// When this member writes a backup into <see cref="BackupDirectory"/> or <see cref="BackupStorage"/>: an interval
-    /// such as <c>6h</c>, or a cron expression in UTC such as <c>30 2 * * *</c>. A member that has no backup, or has
-    /// missed a scheduled time, takes one when it opens. A member without a quorum takes none. With <c>off</c> the
-    /// member takes no backups, but still refuses to form an empty cluster while it finds earlier ones there. Default
-    /// "": no scheduled backups.
-    /// </summary>
-    public string BackupSchedule { get; set; } = "";
-
-    /// <summary>
-    /// The folder of the scheduled backups, outside <see cref="DataDirectory"/>. It is made if it is missing. Members
-    /// may share it. A file gets its name after it is flushed and has passed a test restore. Default "".
+    /// The folder for continuous backups, outside <see cref="DataDirectory"/>. It is made if it is missing. New writes
+    /// reach the archive there about once a second, and no write waits for that. Give it to all members: of those that
+    /// share the folder, one writes at a time. Default "": no backups.
     /// </summary>
     public string BackupDirectory { get; set; } = "";
 
     /// <summary>
-    /// Where the scheduled backups go in place of <see cref="BackupDirectory"/>, such as a <c>LoomS3Storage</c> of the
+    /// Where the continuous backups go in place of <see cref="BackupDirectory"/>, such as a <c>LoomS3Storage</c> of the
     /// package Loom.S3, or a class that you derive from <see cref="LoomBackupStorage"/>. Members may share it. Default
     /// null.
     /// </summary>
     public LoomBackupStorage? BackupStorage { get; set; }
 
     /// <summary>
-    /// The key file that encrypts scheduled backups, and that decrypts the backup of a restore
-    /// (<c>LoomBackupKeys.Create</c> makes one). It is read again for each backup. Default "": no encryption.
+    /// The key file that encrypts the archive, and that decrypts the backup of a restore
+    /// (<c>LoomBackupKeys.Create</c> makes one). It is read again for each file. Default "": no encryption.
     /// </summary>
     public string BackupKeyFile { get; set; } = "";
 
     /// <summary>
-    /// How many of its newest scheduled backups this member keeps. It deletes older ones only after a new one has
-    /// passed its test restore. Default 7; 1 to 10000.
-    /// </summary>
-    public int BackupKeep { get; set; }
-
-    /// <summary>
-    /// The number of days (in UTC) for which this member keeps the newest backup of the day, in addition to
-    /// <see cref="BackupKeep"/>. Days without a backup do not count. Default 0; 0 to 10000.
+    /// For how many days any second can be restored from the archive. Only time in which the cluster runs counts, so a
+    /// wrong date deletes nothing. Default 7; 1 to 10000.
     /// </summary>
     public int BackupKeepDays { get; set; }
 
     /// <summary>
-    /// A backup that is restored when the store opens, if <see cref="DataDirectory"/> holds no data. It is a local
-    /// path, or the <c>LoomBackupFile.Path</c> of a backup in <see cref="BackupStorage"/>. Give all voters the same
-    /// backup. They form a new cluster, as after <c>LoomBackup.RestoreAsync</c>. A backup is not restored again once a
-    /// later cluster has left backups beside it. Default "".
+    /// The archive or backup file that is restored when the store opens, if <see cref="DataDirectory"/> holds no data. It
+    /// is a local path, or a <c>LoomBackupFile.Path</c> in <see cref="BackupStorage"/>. Give all voters the same. They
+    /// form a new cluster, which is a copy unless <see cref="ReplacesCluster"/> is set. Default "".
     /// </summary>
     public string RestoreFrom { get; set; } = "";
+
+    /// <summary>
+    /// The time whose state is restored from an archive, with its zone, such as <c>2030-01-04T14:05:00Z</c>. Give all
+    /// voters the same. Default "": the newest state.
+    /// </summary>
+    public string RestoreAt { get; set; } = "";
+
+    /// <summary>
+    /// The id, in hexadecimal, of the lost cluster that the restored one replaces. The new cluster takes over its
+    /// observers, its clients and its archive, and stops its members. Nothing is restored while that cluster still writes
+    /// its archive, or once another has continued it. Default "": the restored cluster is a copy.
+    /// </summary>
+    public string ReplacesCluster { get; set; } = "";
 
     /// <summary>
     /// By how many revisions <see cref="RestoreFrom"/> raises the revision. Give all voters the same. If a cluster has
@@ -369,9 +367,12 @@ public sealed class LoomOptions
     public IReadOnlyList<string> IgnoreBackupsOf { get; set; } = [];
 
     /// <summary>
-    /// The storage that holds the URL in <see cref="RestoreFrom"/>. If it is null, <see cref="BackupStorage"/> is used.
+    /// Returns the storage and the name of the URL in <see cref="RestoreFrom"/>. If it is null, <see cref="BackupStorage"/>
+    /// is used.
     /// </summary>
-    internal LoomBackupStorage? RestoreStorage { get; set; }
+    internal Func<CancellationToken, Task<(LoomBackupStorage Storage, string Name)>>? LocateRestore { get; set; }
+
+    internal ArchivePace ArchivePace { get; set; } = new();
 
     /// <summary>
     /// Returns whether the operator gave the <c>loom</c> node the flag with this name. It is null if an application has
@@ -465,10 +466,11 @@ public sealed class LoomOptions
             // The Raft node checks the bounds of its own options too, in the same words, so Union drops duplicates.
             .. ToRaft().Errors().Union(StoreOptionTable.All.SelectMany(row => row.Errors(this))),
             .. ReadLeaseText.Errors(ReadLeasePrefixes),
-            .. Seeds.Count > 0 && (BackupSchedule.Length > 0 || AuditRetentionBytes > 0)
+            .. Seeds.Count > 0
+            && (!string.IsNullOrEmpty(BackupDirectory) || BackupStorage is not null || AuditRetentionBytes > 0)
                 ?
                 [
-                    "An observer keeps no file when it stops: set BackupSchedule and AuditRetentionBytes on members only.",
+                    "An observer keeps no file when it stops: set BackupDirectory, BackupStorage and AuditRetentionBytes on members only.",
                 ]
                 : (string[])[],
             .. Seeds.Count > 0 && RestoreFrom.Length > 0

@@ -111,7 +111,7 @@ public sealed record LoomStatus
 
     /// <summary>
     /// What an operator should fix while this member still works, as text for people. Examples are a peer certificate
-    /// that expires within 30 days, and scheduled backups that fail.
+    /// that expires within 30 days, and backups that fail.
     /// </summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 

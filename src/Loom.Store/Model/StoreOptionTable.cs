@@ -223,19 +223,9 @@ internal static class StoreOptionTable
         ),
         Row(
             new TextOption(
-                nameof(LoomOptions.BackupSchedule),
-                "",
-                "when this member writes a backup: an interval such as 6h, or a cron expression in UTC; off: never, but it knows their place"
-            ),
-            o => o.BackupSchedule,
-            (o, v) => o.BackupSchedule = v,
-            "backup-schedule"
-        ),
-        Row(
-            new TextOption(
                 nameof(LoomOptions.BackupDirectory),
                 "",
-                "folder of the scheduled backups; members may share it"
+                "folder of the continuous backups; members may share it"
             ),
             o => o.BackupDirectory,
             (o, v) => o.BackupDirectory = v,
@@ -245,7 +235,7 @@ internal static class StoreOptionTable
             new OptionEntry(
                 nameof(LoomOptions.BackupStorage),
                 "null",
-                "another place for the scheduled backups, such as a LoomS3Storage; only code can set it"
+                "another place for the continuous backups, such as a LoomS3Storage; only code can set it"
             ),
             o => o.BackupStorage,
             (o, v) => o.BackupStorage = v,
@@ -256,7 +246,7 @@ internal static class StoreOptionTable
             new TextOption(
                 nameof(LoomOptions.BackupKeyFile),
                 "",
-                "key file that encrypts the scheduled backups; loom backup key makes one"
+                "key file that encrypts the continuous backups; loom backup key makes one"
             ),
             o => o.BackupKeyFile,
             (o, v) => o.BackupKeyFile = v,
@@ -264,43 +254,49 @@ internal static class StoreOptionTable
         ),
         Row(
             new RangeOption<int>(
-                nameof(LoomOptions.BackupKeep),
+                nameof(LoomOptions.BackupKeepDays),
                 7,
                 OptionText.Count,
-                "how many of its newest scheduled backups this member keeps"
+                "days for which any second can be restored from the archive"
             )
             {
                 Least = 1,
                 Most = 10_000,
             },
-            o => o.BackupKeep,
-            (o, v) => o.BackupKeep = v,
-            "backup-keep"
-        ),
-        Row(
-            new RangeOption<int>(
-                nameof(LoomOptions.BackupKeepDays),
-                0,
-                OptionText.Count,
-                "this member also keeps the newest backup of each of so many days"
-            )
-            {
-                Least = 0,
-                Most = 10_000,
-            },
             o => o.BackupKeepDays,
             (o, v) => o.BackupKeepDays = v,
-            "backup-keep-days"
+            "backup-keep-days",
+            Alike
         ),
         Row(
             new TextOption(
                 nameof(LoomOptions.RestoreFrom),
                 "",
-                "a backup, as a path or s3://BUCKET/PREFIX/NAME, that fills a data directory without data at the start"
+                "an archive or a backup, as a path or an s3:// URL, that fills a data directory without data at the start"
             ),
             o => o.RestoreFrom,
             (o, v) => o.RestoreFrom = v,
             "restore-from"
+        ),
+        Row(
+            new TextOption(
+                nameof(LoomOptions.RestoreAt),
+                "",
+                "the time whose state is restored from that archive, such as 2030-01-04T14:05:00Z; without it, the newest"
+            ),
+            o => o.RestoreAt,
+            (o, v) => o.RestoreAt = v,
+            "restore-at"
+        ),
+        Row(
+            new TextOption(
+                nameof(LoomOptions.ReplacesCluster),
+                "",
+                "id of the lost cluster that the restored one replaces; without it, a restore makes a copy"
+            ),
+            o => o.ReplacesCluster,
+            (o, v) => o.ReplacesCluster = v,
+            "replaces"
         ),
         Row(
             new RangeOption<long>(

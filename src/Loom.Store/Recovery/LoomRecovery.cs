@@ -135,7 +135,11 @@ internal static class LoomRecovery
             throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
 
-        LoomRestoreOptions restore = new() { RevisionBump = revisionBump };
+        LoomRestoreOptions restore = new()
+        {
+            RevisionBump = revisionBump,
+            ReplacesCluster = revisionBump == 0 ? null : best.ClusterId,
+        };
         return await LoomBackup.RestoreAsync(backup, options, restore, cancellationToken).ConfigureAwait(false);
     }
 

@@ -125,13 +125,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public TimeProvider Time { get; private set; }
 
     /// <summary>
-    /// The scheduled backups, which are stopped before the node closes. Their own type is in a higher layer, so it
+    /// The continuous backups, which are stopped before the node closes. Their own type is in a higher layer, so it
     /// cannot be named here.
     /// </summary>
     public IAsyncDisposable? Backups { get; set; }
 
-    /// <summary>Returns why the scheduled backups fail, or null if they work or there are none.</summary>
-    public Func<string?> BackupProblem { get; set; } = static () => null;
+    /// <summary>The state of the continuous backups, or null if this replica has no place for them.</summary>
+    public ArchiveStatus? Archive => ReadArchive?.Invoke();
+
+    public Func<ArchiveStatus>? ReadArchive { private get; set; }
 
     /// <summary>
     /// Returns a warning that names the backup in which an observer has kept its old state, or null if there is none.
@@ -140,11 +142,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     /// <inheritdoc cref="IRaftNode.Lineage"/>
     public Raft.Model.Lineage? Lineage => node.Lineage;
-
-    /// <summary>
-    /// Returns the start time and key count of the newest scheduled backup, or null if there is none.
-    /// </summary>
-    public Func<(DateTimeOffset Began, long Keys)?> LastBackup { get; set; } = static () => null;
 
     /// <summary>
     /// Monitors the certificates of the peer port, and closes with the replica. It is null if that port has no TLS.
@@ -307,7 +304,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return [.. own, NodeErrors.ImportRuns];
         }
 
-        return BackupProblem() is { } problem ? [.. own, problem] : own;
+        return Archive is { } archive ? [.. own, .. new[] { archive.Warning(), archive.Damage }.OfType<string>()] : own;
     }
 
     /// <summary>

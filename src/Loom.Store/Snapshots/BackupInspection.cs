@@ -6,13 +6,13 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Verifies a whole backup: the frames of the archive, every record, and that the records add up to the state that the
+/// Verifies a whole backup: the frames of the backup, every record, and that the records add up to the state that the
 /// header describes. It holds only one chunk in memory at a time.
 /// </summary>
 internal static class BackupInspection
 {
     /// <summary>
-    /// Returns what a whole archive holds. After each chunk, <paramref name="read"/> gets the number of bytes read.
+    /// Returns what a whole backup holds. After each chunk, <paramref name="read"/> gets the number of bytes read.
     /// </summary>
     /// <exception cref="RaftException">CannotOpen: a newer version made it. Corruption: it is damaged.</exception>
     public static async Task<InspectedBackup> RunAsync(
@@ -64,7 +64,7 @@ internal static class BackupInspection
 /// <param name="Report">The public description of the backup.</param>
 /// <param name="Description">The backup's manifest, which names its cluster and its position in the log.</param>
 /// <param name="Header">The header of the state in the backup.</param>
-/// <param name="Digest">The SHA-256 of the archive.</param>
+/// <param name="Digest">The SHA-256 of the backup.</param>
 /// <param name="Newest">The sums over the current version of each live key. That is the content which is left after a
 /// compaction at the backup's revision or later.</param>
 internal sealed record InspectedBackup(

@@ -8,7 +8,7 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Reads a backup archive frame by frame, and verifies its structure: the checksum and number of each frame, the totals
+/// Reads a backup frame by frame, and verifies its structure: the checksum and number of each frame, the totals
 /// in the last frame, the padding, the digest of the whole, and that nothing follows. It holds one frame at a time. The
 /// caller must verify the content of the chunks (<see cref="StateIntake"/>).
 /// </summary>
@@ -17,7 +17,7 @@ internal sealed class BackupReader : IDisposable
     private readonly Stream source;
     private readonly CancellationToken cancellationToken;
     private readonly IncrementalHash digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly byte[] head = new byte[BackupArchive.FrameHeaderBytes];
+    private readonly byte[] head = new byte[BackupFormat.FrameHeaderBytes];
     private byte[] body = new byte[128 * 1024];
     private long number;
     private long chunks;
@@ -36,15 +36,15 @@ internal sealed class BackupReader : IDisposable
     /// <summary>The number of bytes of the backup that were read so far.</summary>
     public long Position { get; private set; }
 
-    /// <summary>The SHA-256 of the archive. It is empty until <see cref="NextAsync"/> has returned null.</summary>
+    /// <summary>The SHA-256 of the backup. It is empty until <see cref="NextAsync"/> has returned null.</summary>
     public byte[] Digest { get; private set; } = [];
 
     /// <summary>
-    /// Reads the manifest at the start of an archive, and returns a reader for its chunks. The caller still owns
+    /// Reads the manifest at the start of a backup, and returns a reader for its chunks. The caller still owns
     /// <paramref name="source"/>, and the token cancels all later reads too.
     /// </summary>
-    /// <exception cref="RaftException">CannotOpen: a newer version made the archive. Corruption: it is damaged, or is
-    /// no archive.</exception>
+    /// <exception cref="RaftException">CannotOpen: a newer version made the backup. Corruption: it is damaged, or is
+    /// no backup.</exception>
     public static async Task<BackupReader> OpenAsync(Stream source, CancellationToken cancellationToken)
     {
         BackupReader reader = new(source, cancellationToken);
@@ -64,11 +64,11 @@ internal sealed class BackupReader : IDisposable
     /// Returns the backup's next chunk of records, or null once the end is reached and the whole backup is verified.
     /// The next call reuses the chunk's memory.
     /// </summary>
-    /// <exception cref="RaftException">Corruption: the archive is damaged.</exception>
+    /// <exception cref="RaftException">Corruption: the backup is damaged.</exception>
     public async ValueTask<StateChunk?> NextAsync()
     {
         cancellationToken.ThrowIfCancellationRequested();
-        (BackupFrameKind kind, int cursor, int length) = await ReadFrameAsync(BackupArchive.MaxChunkBytes)
+        (BackupFrameKind kind, int cursor, int length) = await ReadFrameAsync(BackupFormat.MaxChunkBytes)
             .ConfigureAwait(false);
         switch (kind)
         {
@@ -80,7 +80,7 @@ internal sealed class BackupReader : IDisposable
                 await ReadEndAsync(length).ConfigureAwait(false);
                 return null;
             default:
-                throw BackupArchive.Damaged(Position, $"a frame of kind {(byte)kind} stands where a chunk belongs");
+                throw BackupFormat.Damaged(Position, $"a frame of kind {(byte)kind} stands where a chunk belongs");
         }
     }
 
@@ -88,13 +88,13 @@ internal sealed class BackupReader : IDisposable
 
     private async Task ReadStartAsync()
     {
-        await FillAsync(head.AsMemory(0, BackupArchive.PreambleBytes)).ConfigureAwait(false);
-        BackupArchive.ReadPreamble(head);
+        await FillAsync(head.AsMemory(0, BackupFormat.PreambleBytes)).ConfigureAwait(false);
+        BackupFormat.ReadPreamble(head);
         (BackupFrameKind kind, _, int length) = await ReadFrameAsync(SnapshotManifestCodec.MaxBytes)
             .ConfigureAwait(false);
         if (kind != BackupFrameKind.Manifest)
         {
-            throw BackupArchive.Damaged(BackupArchive.PreambleBytes, "it does not say what it holds");
+            throw BackupFormat.Damaged(BackupFormat.PreambleBytes, "it does not say what it holds");
         }
 
         Description = SnapshotManifestCodec.DecodeStored(body.AsSpan(0, length));
@@ -113,10 +113,10 @@ internal sealed class BackupReader : IDisposable
         int cursor = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(16)),
             length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(20));
 
-        // The checksum is not verified yet, so do not allocate for a length that no archive can have.
-        if ((uint)cursor > BackupArchive.MaxCursorBytes || (uint)length > (uint)limit)
+        // The checksum is not verified yet, so do not allocate for a length that no backup can have.
+        if ((uint)cursor > BackupFormat.MaxCursorBytes || (uint)length > (uint)limit)
         {
-            throw BackupArchive.Damaged(offset, "there is no frame");
+            throw BackupFormat.Damaged(offset, "there is no frame");
         }
 
         if (body.Length < cursor + length)
@@ -128,12 +128,12 @@ internal sealed class BackupReader : IDisposable
         uint checksum = Crc32C.Continue(Crc32C.Continue(0, head.AsSpan(4)), body.AsSpan(0, cursor + length));
         if (checksum != BinaryPrimitives.ReadUInt32LittleEndian(head))
         {
-            throw BackupArchive.Damaged(offset, "the checksum of a frame does not match");
+            throw BackupFormat.Damaged(offset, "the checksum of a frame does not match");
         }
 
         if (BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(8)) != ++number)
         {
-            throw BackupArchive.Damaged(
+            throw BackupFormat.Damaged(
                 offset,
                 $"a frame is missing or was moved: there is frame {BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(8))} in the place of frame {number}"
             );
@@ -145,34 +145,34 @@ internal sealed class BackupReader : IDisposable
     private async Task ReadEndAsync(int length)
     {
         if (
-            length != BackupArchive.EndBytes
+            length != BackupFormat.EndBytes
             || BinaryPrimitives.ReadInt64LittleEndian(body) != chunks
             || BinaryPrimitives.ReadInt64LittleEndian(body.AsSpan(8)) != stateBytes
         )
         {
-            throw BackupArchive.Damaged(
+            throw BackupFormat.Damaged(
                 Position,
                 $"it ends after {chunks} chunks of {stateBytes} bytes, which is not what it says"
             );
         }
 
-        int padding = (int)(-Position & (BackupArchive.Alignment - 1));
+        int padding = (int)(-Position & (BackupFormat.Alignment - 1));
         await FillAsync(body.AsMemory(0, padding)).ConfigureAwait(false);
         if (body.AsSpan(0, padding).ContainsAnyExcept((byte)0))
         {
-            throw BackupArchive.Damaged(Position - padding, "what fills it up is not empty");
+            throw BackupFormat.Damaged(Position - padding, "what fills it up is not empty");
         }
 
         byte[] computed = digest.GetHashAndReset();
-        await FillAsync(body.AsMemory(0, BackupArchive.DigestBytes)).ConfigureAwait(false);
-        if (!computed.AsSpan().SequenceEqual(body.AsSpan(0, BackupArchive.DigestBytes)))
+        await FillAsync(body.AsMemory(0, BackupFormat.DigestBytes)).ConfigureAwait(false);
+        if (!computed.AsSpan().SequenceEqual(body.AsSpan(0, BackupFormat.DigestBytes)))
         {
-            throw BackupArchive.Damaged(Position - BackupArchive.DigestBytes, "the hash of the whole does not match");
+            throw BackupFormat.Damaged(Position - BackupFormat.DigestBytes, "the hash of the whole does not match");
         }
 
         if (await source.ReadAsync(body.AsMemory(0, 1), cancellationToken).ConfigureAwait(false) != 0)
         {
-            throw BackupArchive.Damaged(Position, "something follows its end");
+            throw BackupFormat.Damaged(Position, "something follows its end");
         }
 
         Digest = computed;
@@ -186,7 +186,7 @@ internal sealed class BackupReader : IDisposable
         Position += got;
         if (got < bytes.Length)
         {
-            throw BackupArchive.Damaged(Position, "it ends too early");
+            throw BackupFormat.Damaged(Position, "it ends too early");
         }
 
         digest.AppendData(bytes.Span);

@@ -6,7 +6,7 @@ using Loom.Raft;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Produces the bytes of a backup archive from a captured state, piece by piece, with only one piece in memory. It
+/// Produces the bytes of a backup from a captured state, piece by piece, with only one piece in memory. It
 /// blocks on the disk, and only one thread may use it at a time.
 /// </summary>
 internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
@@ -31,13 +31,13 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
         Done,
     }
 
-    /// <summary>The approximate size of the whole archive.</summary>
+    /// <summary>The approximate size of the whole backup.</summary>
     public long EstimatedBytes { get; } =
         snapshot.Manifest.Length
         + snapshot.State.EstimatedBytes
         + ((1 + (snapshot.State.EstimatedBytes / ChunkBytes)) * 256)
-        + BackupArchive.Alignment
-        + BackupArchive.DigestBytes;
+        + BackupFormat.Alignment
+        + BackupFormat.DigestBytes;
 
     /// <summary>
     /// Returns the next bytes of the backup, or empty after the last. It reuses the memory of the previous result.
@@ -50,15 +50,15 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
         {
             case Stage.Manifest:
                 stage = Stage.Chunks;
-                BackupArchive.WritePreamble(piece.GetSpan(BackupArchive.PreambleBytes));
-                piece.Advance(BackupArchive.PreambleBytes);
-                BackupArchive.WriteFrame(piece, BackupFrameKind.Manifest, ++number, default, snapshot.Manifest.Span);
+                BackupFormat.WritePreamble(piece.GetSpan(BackupFormat.PreambleBytes));
+                piece.Advance(BackupFormat.PreambleBytes);
+                BackupFormat.WriteFrame(piece, BackupFrameKind.Manifest, ++number, default, snapshot.Manifest.Span);
                 return Count();
             case Stage.Chunks when snapshot.State.Read(cursor, ChunkBytes) is { } chunk:
                 cursor = chunk.Cursor;
                 chunks++;
                 stateBytes += chunk.Bytes.Length;
-                BackupArchive.WriteFrame(piece, BackupFrameKind.Chunk, ++number, cursor.Span, chunk.Bytes.Span);
+                BackupFormat.WriteFrame(piece, BackupFrameKind.Chunk, ++number, cursor.Span, chunk.Bytes.Span);
                 return Count();
             case Stage.Chunks:
                 stage = Stage.Digest;
@@ -72,6 +72,16 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
         }
     }
 
+    /// <summary>Writes a captured state to a stream, and releases the capture so that compaction can go on.</summary>
+    public static async Task CopyAsync(RaftSnapshot snapshot, Stream target, CancellationToken token)
+    {
+        using BackupWriter writer = new(snapshot);
+        while (writer.Next() is { IsEmpty: false } bytes)
+        {
+            await target.WriteAsync(bytes, token).ConfigureAwait(false);
+        }
+    }
+
     public void Dispose()
     {
         stage = Stage.Done;
@@ -81,11 +91,11 @@ internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
 
     private void WriteEnd()
     {
-        Span<byte> counts = stackalloc byte[BackupArchive.EndBytes];
+        Span<byte> counts = stackalloc byte[BackupFormat.EndBytes];
         BinaryPrimitives.WriteInt64LittleEndian(counts, chunks);
         BinaryPrimitives.WriteInt64LittleEndian(counts[8..], stateBytes);
-        BackupArchive.WriteFrame(piece, BackupFrameKind.End, ++number, default, counts);
-        piece.Write(new byte[-(written + piece.WrittenCount) & (BackupArchive.Alignment - 1)]);
+        BackupFormat.WriteFrame(piece, BackupFrameKind.End, ++number, default, counts);
+        piece.Write(new byte[-(written + piece.WrittenCount) & (BackupFormat.Alignment - 1)]);
     }
 
     private ReadOnlyMemory<byte> Count()

@@ -74,7 +74,7 @@ internal sealed class StateSnapshot(
     {
         End("it was closed");
 
-        // The plan is large, and a scheduled backup holds this object during its test restore.
+        // The plan is large, and the archive holds this object while it verifies a base.
         openPlan = null;
         close(this);
     }

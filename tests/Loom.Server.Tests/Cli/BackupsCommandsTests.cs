@@ -53,7 +53,7 @@ internal sealed class BackupsCommandsTests
 
         Assert.That(saved.Output, Does.Contain($"key id\t{id}\n"), saved.Error);
         Assert.That(
-            await CommandRun.OfAsync("backup", "test", root, "--backup-key-file", Key, "-q"),
+            await CommandRun.OfAsync("backup", "test", Backup, "--backup-key-file", Key, "-q"),
             Is.EqualTo(saved)
         );
         using JsonDocument list = JsonDocument.Parse(
@@ -82,16 +82,19 @@ internal sealed class BackupsCommandsTests
     {
         CommandRun empty = await CommandRun.OfAsync("backup", "test", root);
         Assert.That(
-            (empty.Code, empty.Error.Contains("holds no backup", StringComparison.Ordinal)),
+            (empty.Code, empty.Error.Contains("holds no archive", StringComparison.Ordinal)),
             Is.EqualTo((1, true))
         );
 
-        string file = Path.Combine(root, "loom-east-00000000000000c1-20300101T023000Z-k7-r42.backup");
+        string file = Path.Combine(root, "loom-g0001-c1-000000000007-000000000007-r42-20300101T023000000Z-e0-1.base");
         await File.WriteAllBytesAsync(file, new byte[100]);
         CommandRun list = await CommandRun.OfAsync("backup", "list", root);
         CommandRun test = await CommandRun.OfAsync("backup", "test", root);
 
-        Assert.That(list.Output, Is.EqualTo($"2030-01-01T02:30:00Z\tc1\teast\t42\t7\t100\t-\t{file}\n"));
+        Assert.That(
+            list.Output,
+            Is.EqualTo($"2030-01-01T02:30:00Z\t2030-01-01T02:30:00Z\tc1\t42\t-\t100\t-\t{root}\n")
+        );
         Assert.That((test.Code, test.Error[..14]), Is.EqualTo((1, "error LOOM1020")));
     }
 
@@ -103,28 +106,25 @@ internal sealed class BackupsCommandsTests
         await node.Store.DeleteAsync("a");
 
         CommandRun save = await CommandRun.OfAsync("backup", "save", Backup, "--endpoints", node.Endpoint);
-        CommandRun test = await CommandRun.OfAsync("backup", "test", root);
+        CommandRun test = await CommandRun.OfAsync("backup", "test", Backup);
         CommandRun restore = await CommandRun.OfAsync("backup", "restore", Backup, "--data-dir", Key, "--dry-run");
 
         Assert.That((save.Code, test.Code), Is.EqualTo((8, 1)));
         Assert.That((string[])[save.Error, test.Error, restore.Error], Has.All.Contain("holds no key"));
-        Assert.That((await CommandRun.OfAsync("backup", "list", root)).Output, Does.Contain("\tc1\t-\t3\t0\t"));
+        Assert.That((await CommandRun.OfAsync("backup", "list", root)).Output, Does.Contain("\tc1\t3\t0\t"));
     }
 
     [Test]
-    public async Task A_restore_warns_of_a_cluster_that_has_used_its_revisions()
+    public async Task A_restore_is_a_copy_unless_it_names_the_cluster_of_its_backup()
     {
         await using TestNode node = await TestNode.StartAsync();
         await node.Store.PutAsync("a", "1");
         await CommandRun.OfAsync("backup", "save", Backup, "--endpoints", node.Endpoint);
-        File.Copy(Backup, Path.Combine(root, "loom-east-00000000000000c2-20300101T023000Z-k1-r1000000009.backup"));
         string[] restore = ["backup", "restore", Backup, "--data-dir", Key, "--dry-run"];
 
-        Assert.That((await CommandRun.OfAsync(restore)).Error, Does.Contain("--bump-revision 2000000009"));
-        Assert.That(
-            (await CommandRun.OfAsync([.. restore, "--bump-revision", "2000000009"])).Error,
-            Does.Not.Contain("warning")
-        );
+        Assert.That((await CommandRun.OfAsync(restore)).Error, Does.Contain("is a copy").And.Contain("--replaces c1"));
+        Assert.That((await CommandRun.OfAsync([.. restore, "--replaces", "c2"])).Code, Is.EqualTo(1));
+        Assert.That((await CommandRun.OfAsync([.. restore, "--replaces", "c1"])).Error, Does.Not.Contain("warning"));
     }
 
     [Test]
@@ -187,7 +187,7 @@ internal sealed class BackupsCommandsTests
             (await LoomBackup.ListAsync(root)).Single().EncryptionKeyId,
             key.Length > 0 ? Is.Not.Null : Is.Null
         );
-        Assert.That(Directory.GetDirectories(Path.Combine(root, "tmp"), "loom-*"), Is.Empty);
+        Assert.That(Directory.GetFileSystemEntries(Path.Combine(root, "tmp"), "loom-*"), Is.Empty);
     }
 
     [Test]

@@ -60,7 +60,7 @@ internal sealed class BackupUrlTests
     [Test]
     public void A_member_takes_a_folder_or_a_URL_and_not_both() =>
         Assert.That(
-            BackupSettings.Errors(Read("--backup-schedule=1h", "--backup-url=s3://b", "--backup-dir=b").Store),
+            BackupSettings.Errors(Read("--backup-url=s3://b", "--backup-dir=b").Store),
             Has.One.Contains("are both set")
         );
 

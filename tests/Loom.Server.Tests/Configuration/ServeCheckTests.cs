@@ -9,7 +9,7 @@ internal sealed class ServeCheckTests
     [TestCase("", 0, "can be used")]
     [TestCase("--listen-client-urls https://127.0.0.1:2379 --auto-tls", 0, "can be used")]
     [TestCase("--data-dri x", 2, "--data-dir")]
-    [TestCase("--backup-schedule 1h --backup-url s3://b --backup-dir b", 2, "Nothing was opened")]
+    [TestCase("--backup-url s3://b --backup-dir b", 2, "Nothing was opened")]
     [TestCase("--listen-client-urls https://127.0.0.1:2379 --cert-file no.crt --key-file no.key", 2, "no.crt")]
     [TestCase("--initial-cluster-state existing", 2, "is empty")]
     public async Task It_reports_without_a_start(string flags, int code, string words)

@@ -152,7 +152,7 @@ internal sealed class RulesTests
             p => (p["b"].Root!.LostValues, p["b"].Root!.CopiesMayBeLeft) = ("a key", true),
             "Critical copy-unreachable b"
         ),
-        ("backups fail", p => p["b"].Root!.BackupProblem = "No space.", "Warning backup-fails b"),
+        ("backups fail", p => p["b"].Root!.Archive = new() { Problem = "No space." }, "Warning backup-fails b"),
         ("file system hangs", p => p["b"].Root!.Disk = null, "Warning disk-unreadable b"),
         ("flush at the limit", p => p["b"].Root!.FlushMilliseconds = 50, ""),
         ("flush slow", p => p["b"].Root!.FlushMilliseconds = 51, "Warning disk-slow b"),
@@ -239,8 +239,13 @@ internal sealed class RulesTests
             "Note level-can-rise"
         ),
         ("only a standby knows the backups", BackUpOnStandby, "Warning backups-unknown"),
-        ("an empty backup", p => p["b"].Root!.IsLastBackupEmpty = true, "Note backup-empty b"),
-        ("a voter knows the backups", p => p["b"].Root!.Settings["BackupSchedule"] = "off", ""),
+        (
+            "the archive is behind",
+            p => p["b"].Root!.Archive = new() { UnarchivedSeconds = 31 },
+            "Warning backup-fails b"
+        ),
+        ("a piece has vanished", p => p["b"].Root!.Archive = new() { Damage = "Lost." }, "Warning backup-damaged b"),
+        ("a voter knows the backups", p => p["b"].Root!.Archive = new(), ""),
         ("other timeout", p => p["b"].Root!.Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),
         (
             "other request size",
@@ -375,7 +380,8 @@ internal sealed class RulesTests
     private static void BackUpOnStandby(Patient patient)
     {
         Patient four = new("east", "west", "south", "east");
-        (four.Member("d").Role, four["d"].Root!.Settings["BackupSchedule"]) = ("standby", "6h");
+        four.Member("d").Role = "standby";
+        four["d"].Root!.Archive = new();
         patient.Cluster.Members = four.Cluster.Members;
     }
 

@@ -13,7 +13,7 @@ internal sealed class SilentFaultsTests
     {
         using ProcessCluster cluster = new(["east@east"]);
         string share = Path.Combine(cluster.Root, "share", "mounted");
-        cluster.Start("east", ["--backup-schedule", "1s", "--backup-dir", Path.Combine(share, "loom")]);
+        cluster.Start("east", ["--backup-dir", Path.Combine(share, "loom")]);
 
         // The share may hold the backups of an earlier cluster. Once it is there, the member forms its own.
         await cluster["east"].WaitUntilSaysAsync("forms no cluster");

@@ -26,7 +26,7 @@ internal sealed class WrongDateTests
         cluster["south"].Environment = WrongDate.By(FormattableString.Invariant($"{days:+0;-0}d"));
         cluster.Start("east");
         cluster.Start("west");
-        cluster.Start("south", "--backup-dir", backups, "--backup-schedule", "1h");
+        cluster.Start("south", "--backup-dir", backups);
         await cluster.WaitUntilReadyAsync();
         await cluster.LoomAsync("member", "transfer-leadership", "south");
 
@@ -83,7 +83,7 @@ internal sealed class WrongDateTests
         Assert.That((await jobs.ListSchedulesAsync())[0].NextRunAt, Is.EqualTo(DateTimeOffset.UtcNow).Within(Near));
 
         DateTimeOffset? LastBackup(DoctorRun run) =>
-            run.Facts?.Members.Single(one => one.Name == "south").Facts?.Root?.LastBackup;
+            run.Facts?.Members.Single(one => one.Name == "south").Facts?.Root?.Archive?.Until;
         DoctorRun doctor = await cluster.DoctorUntilAsync(run =>
             run.Findings.Contains("clock-offset south") && LastBackup(run) is not null
         );

@@ -143,6 +143,6 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
         await store.PutAsync("a"u8.ToArray(), Secret, lease.Id);
         await store.PutAsync("b"u8.ToArray(), Secret);
         await store.DeleteAsync(KeyRange.Single("b"u8.ToArray()));
-        return await BackupArchiveTests.BackupOfAsync(store);
+        return await BackupFormatTests.BackupOfAsync(store);
     }
 }

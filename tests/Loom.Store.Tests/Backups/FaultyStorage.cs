@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 
 namespace Loom.Store.Tests.Backups;
@@ -8,8 +7,6 @@ internal sealed class FaultyStorage(string location = "memory://backups") : Loom
 {
     /// <summary>Has the files, and behaves well.</summary>
     public OwnStorageTests.MemoryBackupStorage Inner { get; } = new();
-
-    public ConcurrentQueue<string> Published { get; } = [];
 
     /// <summary>Runs at the start of each call, and gets the name of the method without "Async".</summary>
     public Func<string, CancellationToken, Task> Before { get; set; } = (_, _) => Task.CompletedTask;
@@ -27,7 +24,7 @@ internal sealed class FaultyStorage(string location = "memory://backups") : Loom
     public async Task<string[]> NamesAsync() =>
         [.. (await EntriesAsync()).Select(entry => entry.Name).Order(StringComparer.Ordinal)];
 
-    public Task PutAsync(string name, byte[] bytes) => Inner.WriteAsync(name, new MemoryStream(bytes), default);
+    public Task StoreAsync(string name, byte[] bytes) => Inner.WriteAsync(name, new MemoryStream(bytes), default);
 
     public async Task<byte[]> GetAsync(string name)
     {
@@ -70,7 +67,6 @@ internal sealed class FaultyStorage(string location = "memory://backups") : Loom
             Publish?.Invoke(name, await GetAsync(temporaryName))
             ?? Inner.PublishAsync(temporaryName, name, overwrite, cancellationToken)
         );
-        Published.Enqueue(name);
     }
 
     public override async Task DeleteAsync(string name, CancellationToken cancellationToken)

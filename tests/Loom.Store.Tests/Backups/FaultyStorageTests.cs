@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using Loom.Store.Backups;
 using Loom.Store.Tests.Snapshots;
 using Loom.TestSupport;
-using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Backups;
@@ -13,7 +12,6 @@ namespace Loom.Store.Tests.Backups;
 /// </summary>
 internal sealed class FaultyStorageTests : BackupFolderTest
 {
-    private static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly LoomBackupSaveOptions Replace = new() { Overwrite = true };
 
     private static Task Never => new TaskCompletionSource().Task;
@@ -24,7 +22,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
     [TestCase("publishes nothing", "There is no backup")]
     [TestCase("publishes half and throws", "InvalidOperationException: broken")]
     [TestCase("writes without reading", "before it had read the content")]
-    [TestCase("writes an older backup", "This member wrote revision 3")]
+    [TestCase("writes an older backup", "just written")]
     [TestCase("asks for the length", "NotSupportedException")]
     [TestCase("does not rewind", "is damaged")]
     [TestCase("opens null", "null in place of a stream")]
@@ -36,7 +34,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
     public async Task A_fault_fails_the_backup_and_leaves_only_the_last_good_one(string fault, string message)
     {
         FaultyStorage storage = new();
-        await using LoomStore store = await OpenAsync(keep: 1);
+        await using LoomStore store = await OpenAsync();
         await TakeAsync(store, storage, hour: 0);
         string good = (await storage.NamesAsync()).Single();
         byte[] older = await storage.GetAsync(good);
@@ -65,10 +63,10 @@ internal sealed class FaultyStorageTests : BackupFolderTest
             using MemoryStream copy = new();
             content.CopyTo(copy);
             content.Dispose();
-            return storage.PutAsync(name, copy.ToArray());
+            return storage.StoreAsync(name, copy.ToArray());
         };
-        await storage.PutAsync("notes.txt", Secret);
-        await using LoomStore store = await OpenAsync(keep: 2);
+        await storage.StoreAsync("notes.txt", Secret);
+        await using LoomStore store = await OpenAsync();
         await store.PutAsync("large"u8.ToArray(), new byte[1 << 20]);
         List<string> taken = [];
         for (int hour = 0; hour < 3; hour++)
@@ -76,37 +74,17 @@ internal sealed class FaultyStorageTests : BackupFolderTest
             taken.Add((await TakeAsync(store, storage, hour)).Path);
         }
 
-        Assert.That((await LoomBackup.ListAsync(storage)).Select(file => file.Path), Is.EqualTo(taken[1..]));
-        Assert.That(await storage.NamesAsync(), Has.Length.EqualTo(3).And.Member("notes.txt"));
-    }
-
-    /// <summary>The failed deletion stands for a member that is killed during a copy that is not atomic.</summary>
-    [Test]
-    public async Task A_file_that_is_cut_off_and_stays_is_not_counted_and_is_removed_later()
-    {
-        FaultyStorage storage = new();
-        await using LoomStore store = await OpenAsync(keep: 2);
-        string good = (await TakeAsync(store, storage, hour: 0)).Path;
-        Inject(storage, "publishes half", []);
-        storage.Before = (call, _) => call == "Delete" ? throw new TimeoutException() : Task.CompletedTask;
-        await Assert.ThrowsAsync<IOException>(() => TakeAsync(store, storage, hour: 1));
-        Assert.That(await storage.NamesAsync(), Has.Length.EqualTo(3));
-        Assert.That((await Own(store, storage).ListAsync(default)).Single().Time, Is.EqualTo(Start));
-
-        storage.Publish = null;
-        storage.Before = (_, _) => Task.CompletedTask;
-        string next = (await TakeAsync(store, storage, hour: 2)).Path;
-
-        Assert.That(await storage.NamesAsync(), Is.EqualTo(new[] { good, next }.Select(Path.GetFileName)));
+        Assert.That((await LoomBackup.ListAsync(storage)).Select(file => file.Path), Is.EqualTo(taken));
+        Assert.That(await storage.NamesAsync(), Has.Length.EqualTo(4).And.Member("notes.txt"));
     }
 
     [Test]
     public async Task A_save_replaces_nothing_unasked_and_deletes_no_backup_that_it_failed_to_replace()
     {
-        byte[] first = await ArchiveAsync("1");
-        byte[] second = await ArchiveAsync("2");
+        byte[] first = await BackupAsync("1");
+        byte[] second = await BackupAsync("2");
         FaultyStorage storage = new();
-        storage.Publish = storage.PutAsync;
+        storage.Publish = storage.StoreAsync;
         await LoomBackup.SaveAsync(new MemoryStream(first), storage, "one");
 
         LoomException? taken = await Assert.ThrowsAsync<LoomException>(() =>
@@ -131,7 +109,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
     [Test]
     public async Task A_cancelled_save_leaves_nothing([Values("Write", "OpenRead", "Publish", "Delete")] string step)
     {
-        byte[] archive = await ArchiveAsync("1");
+        byte[] archive = await BackupAsync("1");
         using CancellationTokenSource cancellation = new();
         FaultyStorage storage = new()
         {
@@ -151,7 +129,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
         [Values("List", "Write", "OpenRead", "Read", "Publish")] string step
     )
     {
-        byte[] archive = await ArchiveAsync("1");
+        byte[] archive = await BackupAsync("1");
         FaultyStorage storage = new()
         {
             Timeout = TimeSpan.FromSeconds(2),
@@ -237,13 +215,13 @@ internal sealed class FaultyStorageTests : BackupFolderTest
         switch (fault)
         {
             case "publishes half":
-                storage.Publish = (name, bytes) => storage.PutAsync(name, bytes[..(bytes.Length / 2)]);
+                storage.Publish = (name, bytes) => storage.StoreAsync(name, bytes[..(bytes.Length / 2)]);
                 break;
             case "publishes a flipped bit":
-                storage.Publish = (name, bytes) => storage.PutAsync(name, [.. bytes[..^1], (byte)(bytes[^1] ^ 1)]);
+                storage.Publish = (name, bytes) => storage.StoreAsync(name, [.. bytes[..^1], (byte)(bytes[^1] ^ 1)]);
                 break;
             case "publishes an older backup":
-                storage.Publish = (name, _) => storage.PutAsync(name, older);
+                storage.Publish = (name, _) => storage.StoreAsync(name, older);
                 break;
             case "publishes nothing":
                 storage.Publish = (_, _) => Task.CompletedTask;
@@ -251,22 +229,22 @@ internal sealed class FaultyStorageTests : BackupFolderTest
             case "publishes half and throws":
                 storage.Publish = async (name, bytes) =>
                 {
-                    await storage.PutAsync(name, bytes[..(bytes.Length / 2)]);
+                    await storage.StoreAsync(name, bytes[..(bytes.Length / 2)]);
                     throw new InvalidOperationException("broken");
                 };
                 break;
             case "writes without reading":
-                storage.Write = (name, _) => storage.PutAsync(name, []);
+                storage.Write = (name, _) => storage.StoreAsync(name, []);
                 break;
             case "writes an older backup":
                 storage.Write = async (name, content) =>
                 {
                     await content.CopyToAsync(Stream.Null);
-                    await storage.PutAsync(name, older);
+                    await storage.StoreAsync(name, older);
                 };
                 break;
             case "asks for the length":
-                storage.Write = (name, content) => storage.PutAsync(name, new byte[content.Length]);
+                storage.Write = (name, content) => storage.StoreAsync(name, new byte[content.Length]);
                 break;
             case "does not rewind":
                 storage.Open = bytes => new MemoryStream(bytes) { Position = bytes.Length };
@@ -294,31 +272,36 @@ internal sealed class FaultyStorageTests : BackupFolderTest
         }
     }
 
-    private static OwnBackups Own(LoomStore store, FaultyStorage storage) =>
-        new(new GuardedStorage(storage), store.Replica.Options, cluster: 0xC1, NullLogger.Instance);
+    /// <summary>Saves a backup in the way in which the archive saves a base.</summary>
+    private async Task<LoomBackupReport> TakeAsync(LoomStore store, FaultyStorage storage, int hour)
+    {
+        await using Stream state = await store.Maintenance.OpenBackupAsync();
+        return await new BackupSave(new GuardedStorage(storage), $"{hour}.backup")
+        {
+            Keys = Keys,
+            IsNameUnique = true,
+            Fill = state.CopyToAsync,
+        }.RunAsync(default);
+    }
 
-    private static Task<LoomBackupReport> TakeAsync(LoomStore store, FaultyStorage storage, int hour) =>
-        new BackupAttempt(store.Replica, Own(store, storage)).RunAsync(Start.AddHours(hour), default);
-
-    private static async Task<byte[]> ArchiveAsync(string value)
+    private static async Task<byte[]> BackupAsync(string value)
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync("a", value);
-        return await BackupArchiveTests.BackupOfAsync(store);
+        return await BackupFormatTests.BackupOfAsync(store);
     }
 
     private LoomOptions OptionsWith(FaultyStorage storage)
     {
-        LoomOptions options = Options("1s");
+        LoomOptions options = Options();
         options.BackupDirectory = "";
         options.BackupStorage = storage;
         return options;
     }
 
-    private async Task<LoomStore> OpenAsync(int keep)
+    private async Task<LoomStore> OpenAsync()
     {
         LoomOptions options = Options();
-        options.BackupKeep = keep;
         LoomStore store = ImmediateNode.OpenStore(out _, options);
         await store.PutAsync("a", "1");
         return store;

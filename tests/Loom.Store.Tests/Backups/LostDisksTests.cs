@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Loom.Jobs;
-using Loom.Store.Backups;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -17,29 +16,33 @@ internal sealed class LostDisksTests : BackupFolderTest
     [Test]
     public async Task Three_members_wait_and_then_come_back_with_data_users_leases_jobs_and_settings()
     {
-        string restoreFrom = "";
+        string advice = "";
         await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             // One voter that knows the place is enough.
             if (options.Name == "m0")
             {
-                (options.BackupSchedule, options.BackupDirectory) = ("1s", Folder);
-                options.BackupKeep = 10_000;
+                options.BackupDirectory = Folder;
             }
 
-            (options.RestoreFrom, options.PasswordCost) = (restoreFrom, 4);
+            options.PasswordCost = 4;
+            options.ArchivePace = Fast;
+            if (advice.Length > 0)
+            {
+                Follow(advice, options);
+            }
         });
         long lease = await FillAsync(cluster[0]);
         ulong old = cluster[0].Status.Raft.ClusterId;
         await BackedUpAsync(cluster[0]);
 
         await LoseAsync(cluster, 0, 1, 2);
-        restoreFrom = Advised(await ObstacleAsync(cluster[0]), "--restore-from");
+        advice = await ObstacleAsync(cluster[0]);
         LoomException? refusal = await Assert.ThrowsAsync<LoomException>(async () =>
             await cluster[1].PutAsync("a", "2")
         );
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NoQuorum));
-        Assert.That(Scheduled().Select(name => name.Cluster), Has.All.EqualTo(old));
+        Assert.That(Archived().Select(name => name.Cluster), Has.All.EqualTo(old));
 
         await RestartAsync(cluster);
         await ServingAsync(cluster[2]);
@@ -51,14 +54,14 @@ internal sealed class LostDisksTests : BackupFolderTest
             Is.SupersetOf((string[])["two-datacenters", "8GiB", "24h"])
         );
         await cluster[2].PutAsync("later", "1");
-        await BackedUpAsync(cluster[2]);
+        await BackedUpAsync(cluster[0]);
 
         // The option stays behind. It neither keeps one emptied member out, nor brings the old data back to all.
         await LoseAsync(cluster, 1);
         await ServingAsync(cluster[1]);
         Assert.That(cluster[1].Get("later"u8.ToArray()), Is.Not.Null);
         await LoseAsync(cluster, 0, 1, 2);
-        restoreFrom = Advised(await ObstacleAsync(cluster[0]), "with --restore-from");
+        advice = await ObstacleAsync(cluster[0]);
         await RestartAsync(cluster);
         await ServingAsync(cluster[0]);
         Assert.That(cluster[0].Get("later"u8.ToArray()), Is.Not.Null);
@@ -69,12 +72,16 @@ internal sealed class LostDisksTests : BackupFolderTest
     public async Task One_emptied_member_joins_its_cluster(bool isRestored)
     {
         RecordedLog log = new(LogLevel.Error);
-        string restoreFrom = isRestored ? (await LoseAloneAsync(Options())).Path : "";
+        LoomBackupFile? lost = isRestored ? await LoseAloneAsync(Options()) : null;
         await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
         {
             // Without later backups, the emptied member is restored once more.
-            (options.BackupSchedule, options.BackupDirectory) = (isRestored ? "off" : "1s", Folder);
-            (options.BackupKeyFile, options.RestoreFrom, options.LoggerFactory) = (KeyFile, restoreFrom, log);
+            options.BackupDirectory = isRestored ? "" : Folder;
+            options.BackupKeyFile = KeyFile;
+            options.RestoreFrom = lost?.Path ?? "";
+            options.ReplacesCluster = $"{lost?.ClusterId:x}";
+            options.ArchivePace = Fast;
+            options.LoggerFactory = log;
         });
         await ServingAsync(cluster[0]);
         await cluster[0].PutAsync("later", "1");
@@ -90,14 +97,13 @@ internal sealed class LostDisksTests : BackupFolderTest
     public async Task A_store_that_is_alone_opens_only_after_a_choice_and_an_old_choice_does_not_count()
     {
         LoomOptions options = Options();
-        options.BackupKeep = 1;
         LoomBackupFile precious = await LoseAloneAsync(options);
 
         options.IgnoreBackupsOf = Advised(await RefusalAsync(options), "--ignore-backups-of").Split(',');
         LoomBackupFile second = await LoseAloneAsync(options, value: "second");
-        Assert.That(Names(), Is.EquivalentTo((string[])[precious.Name, second.Name]));
+        Assert.That(await LoomBackup.ListAsync(Folder), Is.EqualTo(new[] { precious, second }));
 
-        options.RestoreFrom = Advised(await RefusalAsync(options), "--restore-from");
+        Follow(await RefusalAsync(options), options);
         await using LoomStore restored = await LoomStore.OpenAsync(options);
         Assert.That(restored.Get("a"u8.ToArray())!.Value.ToArray(), Is.EqualTo("second"u8.ToArray()));
         await BackedUpAsync(restored);
@@ -121,8 +127,7 @@ internal sealed class LostDisksTests : BackupFolderTest
     [Test]
     public async Task A_cluster_that_formed_without_knowing_the_place_adds_no_backup_to_those_of_the_lost_one()
     {
-        LoomOptions options = Options("1s");
-        options.BackupKeep = 1;
+        LoomOptions options = Options();
         await LoseAloneAsync(options);
         string[] before = Names();
         await using (
@@ -143,8 +148,14 @@ internal sealed class LostDisksTests : BackupFolderTest
         await BackedUpAsync(chosen);
     }
 
+    private static void Follow(string advice, LoomOptions options)
+    {
+        options.RestoreFrom = Advised(advice, "--restore-from");
+        options.ReplacesCluster = Advised(advice, "--replaces");
+    }
+
     private static string Advised(string text, string flag) =>
-        Regex.Match(text, $@"{flag} (/\S+\.backup|[0-9a-f,]+)") is { Success: true } found
+        Regex.Match(text, $@"{flag} (/\S+|[0-9a-f,]+)") is { Success: true } found
             ? found.Groups[1].Value
             : throw new AssertionException($"no {flag} in: {text}");
 
@@ -225,14 +236,5 @@ internal sealed class LostDisksTests : BackupFolderTest
 
         Directory.Delete(options.DataDirectory, recursive: true);
         return (await LoomBackup.ListAsync(Folder)).Last(file => file.ClusterId == cluster);
-    }
-
-    private Task BackedUpAsync(LoomStore store)
-    {
-        LoomStatus status = store.Status;
-        return Wait.UntilAsync(() => Scheduled().Any(IsOfIt), "a backup");
-
-        bool IsOfIt(BackupName name) =>
-            name.Cluster == status.Raft.ClusterId && name.Revision >= status.Revision.Number;
     }
 }

@@ -45,22 +45,18 @@ internal sealed class OwnStorageTests : BackupFolderTest
     /// <summary>The second location is no URL, and must not be taken for a local path.</summary>
     [TestCase("memory://backups?region=north")]
     [TestCase("my backups")]
-    public async Task A_member_keeps_its_newest_backups_there_and_is_restored_from_one_at_its_start(string location)
+    public async Task A_member_keeps_its_archive_there_and_is_restored_from_it_at_its_start(string location)
     {
         FaultyStorage storage = new(location);
-        LoomOptions options = Options("1s");
+        LoomOptions options = Options();
         options.BackupDirectory = "";
         options.BackupStorage = storage;
-        options.BackupKeep = 2;
         await using (LoomStore store = await LoomStore.OpenAsync(options))
         {
             await store.PutAsync("a", "1");
-            await Wait.UntilAsync(() => !storage.Published.IsEmpty, "a backup");
-            await Wait.UntilAsync(
-                storage.NamesAsync,
-                names => names.Length == 2 && !names.Contains(storage.Published.First()),
-                names => string.Join(", ", names)
-            );
+            await BackedUpAsync(store);
+            await store.PutAsync("a", "2");
+            await BackedUpAsync(store);
         }
 
         options.DataDirectory = Path.Combine(Root, "emptied");
@@ -73,7 +69,7 @@ internal sealed class OwnStorageTests : BackupFolderTest
         Assert.That(newest.EncryptionKeyId, Is.EqualTo(Keys.Ids[0]));
         options.RestoreFrom = newest.Path;
         await using LoomStore restored = await LoomStore.OpenAsync(options);
-        Assert.That(await restored.GetAsync<string>("a"), Is.EqualTo("1"));
+        Assert.That(await restored.GetAsync<string>("a"), Is.EqualTo("2"));
     }
 
     // sample: own-storage

@@ -37,7 +37,7 @@ const fold = (findings) =>
     seen: same.map(({ seen }) => seen),
   }));
 
-const NO_BACKUPS = "No examined member takes backups on a schedule. See --backup-schedule, or run: loom backup save FILE";
+const NO_BACKUPS = "No examined member has a place for backups. See --backup-url and --backup-dir, or run: loom backup save FILE";
 const NO_CERTIFICATES = "No examined member has a certificate. See: loom certs init --help";
 
 const FINDINGS = [
@@ -55,14 +55,10 @@ const FINDINGS = [
 
 const BACKUPS = [
   ["Member", ({ member }) => h("b", member)],
-  [
-    "State",
-    ({ problem, empty, last }) =>
-      problem ? badge("bad", "failing") : empty ? badge("warn", "no keys") : last ? badge("good", "tested") : "none known",
-  ],
-  ["Newest", ({ last }) => moment(last)],
-  ["Age", ({ age }) => duration(age && Math.max(0, age)), "number"],
-  ["Schedule", ({ schedule }) => h("span.code", schedule)],
+  ["State", ({ problem, from }) => (problem ? badge("bad", "failing") : from ? badge("good", "archived") : "no base yet")],
+  ["Reaches back to", ({ from }) => moment(from)],
+  ["Behind", ({ behind }) => duration(behind), "number"],
+  ["Writer", ({ writer }) => writer ?? "–"],
   ["Encrypted", ({ encrypted }) => (encrypted ? "yes" : "no")],
   ["Where", ({ place, problem }) => [h("span.code", place), problem && h("div", problem)], "prose"],
 ];

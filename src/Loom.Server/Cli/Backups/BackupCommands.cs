@@ -1,7 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store.Backups;
+using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -20,7 +23,10 @@ internal static class BackupCommands
 
     private static Command List(CommandLineOptions common)
     {
-        Command command = new("list", "List the backups in a folder, oldest first; needs no key");
+        Command command = new(
+            "list",
+            "List the single backups in a folder, and the times that its archive covers; needs no key"
+        );
         Argument<string> folder = command.Argument<string>(
             "directory",
             "the folder of the backups, or s3://BUCKET/PREFIX"
@@ -52,36 +58,53 @@ internal static class BackupCommands
     {
         Command command = new(
             "test",
-            "Restore a backup in memory as a test; exit code 1 if it fails or holds no key, 8 if it lacks values"
+            "Restore an archive or a backup as a test; exit code 1 if it fails or holds no key, 8 if it lacks values or earlier pieces"
         );
         Argument<string> path = command.Argument<string>(
             "path",
-            "a backup, a folder for its newest backup, either of them as s3://…, or - for standard input"
+            "the folder of an archive, a backup file, either of them as s3://…, or - for standard input"
         );
         BackupKeyOption key = new(command);
+        MomentOptions moment = new("--at", "--rev", "test the state of the archive at this {0}");
+        Array.ForEach(moment.Both, command.Add);
         return common.SetLocalAction(command, async (parsed, session) =>
         {
-            (string name, string? doubt) = await LocalFiles.RunAsync(() =>
-                BackupPlace.NewestAsync(NotEmpty(parsed, path), key.Load(parsed, session), session.CancellationToken)
-            );
+            string name = NotEmpty(parsed, path);
+            ArchiveTarget target = moment.ReadTarget(parsed);
             using BackupInput input = await BackupInput.OpenAsync(name, session);
-            LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.TestRestoreAsync(
-                    input.Storage,
-                    input.Name,
+            LoomBackupReport report = await LocalFiles.RunAsync(async () =>
+            {
+                LoomBackupReport tested = await BackupRehearsal.RunAsync(
+                    input.Source,
+                    target,
                     key.Load(parsed, session),
                     session.CancellationToken
-                )
-            );
+                );
+                return tested.KeyCount > 0 ? tested : throw NodeErrors.EmptyBackup(tested);
+            });
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
-            if (doubt is not null)
-            {
-                session.Note($"warning: {doubt}");
-            }
-
-            return BackupText.WarnOfLostValues(report, session);
+            int exitCode = BackupText.WarnOfLostValues(report, session);
+            bool hasHole = input.Source.IsArchive && target.IsNewest && await WarnOfHoleAsync(input.Source, session);
+            return hasHole ? ExitCode.Warning : exitCode;
         });
+    }
+
+    /// <summary>Warns of a hole before the newest base, which the test has not met. Returns whether there is one.</summary>
+    private static async Task<bool> WarnOfHoleAsync(BackupSource archive, CommandSession session)
+    {
+        ArchiveListing listing = await LocalFiles.RunAsync(() =>
+            ArchiveListing.ReadAsync(archive.Storage, session.CancellationToken)
+        );
+        bool hasHole = listing.Generations.Any(one =>
+            one.Cluster == listing.Current!.Cluster && one.Bases is [var first, ..] && one.HoleAfter(first) is not null
+        );
+        if (hasHole)
+        {
+            session.Note($"warning: the archive has lost earlier pieces. {listing.DescribeReach()}");
+        }
+
+        return hasHole;
     }
 
     private static Command Key(CommandLineOptions common)
@@ -122,7 +145,7 @@ internal static class BackupCommands
             files,
             Json,
             "backups",
-            ["TIME", "CLUSTER", "MEMBER", "REVISION", "KEYS", "BYTES", "KEY ID", "FILE"],
+            ["FROM", "TIME", "CLUSTER", "REVISION", "KEYS", "BYTES", "KEY ID", "FILE"],
             Row,
             isWide: true,
             showsEmptyTable: true
@@ -130,9 +153,9 @@ internal static class BackupCommands
 
     private static string[] Row(LoomBackupFile file) =>
         [
+            From(file) ?? "-",
             Time(file),
             file.ClusterId?.ToString("x", CultureInfo.InvariantCulture) ?? "-",
-            file.MemberName ?? "-",
             file.Revision?.ToString() ?? "-",
             file.KeyCount?.ToString(CultureInfo.InvariantCulture) ?? "-",
             file.SizeBytes.ToString(CultureInfo.InvariantCulture),
@@ -146,12 +169,15 @@ internal static class BackupCommands
             Time(file),
             file.SizeBytes,
             file.EncryptionKeyId,
-            file.MemberName,
+            From(file),
             file.ClusterId?.ToString("x", CultureInfo.InvariantCulture),
             file.Revision?.Number,
             file.KeyCount
         );
 
     private static string Time(LoomBackupFile file) =>
-        file.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        file.RestorableFrom is null ? MomentOptions.Text(file.Time) : ArchiveErrors.Text(file.Time);
+
+    private static string? From(LoomBackupFile file) =>
+        file.RestorableFrom is { } from ? ArchiveErrors.Text(from) : null;
 }

@@ -15,6 +15,7 @@ internal readonly struct BackupOutput(LoomBackupReport report) : IJsonOutput
     public long Bytes => report.SizeBytes;
     public string Hash => report.Hash;
     public string? KeyId => report.EncryptionKeyId;
+    public string? CompleteUntil => BackupText.Until(report);
     public long Index => report.Index;
     public long Term => report.Term;
     public string ClusterId => $"{report.ClusterId:x}";
@@ -25,15 +26,14 @@ internal readonly struct BackupOutput(LoomBackupReport report) : IJsonOutput
 internal sealed record BackupKeyOutput(string File, string KeyId, IEnumerable<string> OlderKeyIds) : IJsonOutput;
 
 /// <summary>
-/// One backup in the JSON output of <c>loom backup list</c>. The member is known only for a scheduled backup, whose
-/// file name includes it.
+/// One backup in the JSON output of <c>loom backup list</c>. Only a period of an archive has a start.
 /// </summary>
 internal sealed record BackupFileOutput(
     string File,
     string Time,
     long Bytes,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? KeyId,
-    string? Member,
+    string? From,
     string? ClusterId,
     long? Revision,
     long? Keys
@@ -45,6 +45,8 @@ internal readonly struct RestoreOutput(LoomRestoreReport report, bool dry) : IJs
     public bool DryRun => dry;
     public string File => report.Backup.Path;
     public string Hash => report.Backup.Hash;
+    public string? CompleteUntil => BackupText.Until(report.Backup);
+    public string? Replaces => report.ReplacedCluster is { } id ? $"{id:x}" : null;
     public string DataDir => report.DataDirectory;
     public string Name => report.MemberName;
     public long BackupRevision => report.Backup.Revision.Number;

@@ -21,42 +21,19 @@ internal static class BackupPlace
             "write s3://BUCKET/PREFIX/NAME; loom backup list shows the names"
         );
 
-    /// <summary>
-    /// Returns the path of the newest backup if the text names a folder or an S3 prefix, and otherwise the text itself.
-    /// <c>Doubt</c> is a warning about that choice, or null.
-    /// </summary>
-    public static async Task<(string Path, string? Doubt)> NewestAsync(
+    /// <summary>Returns the storage and the name of a backup. For a folder or a prefix, the name is empty.</summary>
+    public static async Task<(LoomBackupStorage Storage, string Name)> OfStateAsync(
         string text,
-        LoomBackupKeys? keys,
-        CancellationToken cancellationToken
+        CancellationToken token
     )
     {
-        if (IsUrl(text) ? await IsObjectAsync(text, cancellationToken) : !Directory.Exists(text))
+        if (!IsUrl(text))
         {
-            return (text, null);
+            return Directory.Exists(text) ? (new BackupFolder(text), "") : OfOne(text);
         }
 
-        IReadOnlyList<LoomBackupFile> files = await LoomBackup.ListAsync(OfMany(text), keys, cancellationToken);
-        return BackupListing.Newest(files) is { } newest
-            ? (newest.Path, BackupListing.Doubt(files, newest))
-            : throw CommandException.Failure(
-                $"{text} holds no backup",
-                $"name the {(IsUrl(text) ? "--backup-url" : "--backup-dir")} of a member"
-            );
-    }
-
-    private static async Task<bool> IsObjectAsync(string url, CancellationToken cancellationToken)
-    {
-        (LoomBackupStorage storage, string name) = Parsed(() => LoomS3Storage.OfObject(url));
-        try
-        {
-            // Some servers show a prefix as an empty object.
-            return name.Length > 0 && await storage.GetSizeAsync(name, cancellationToken) > 0;
-        }
-        catch (FileNotFoundException)
-        {
-            return false;
-        }
+        _ = Parsed(() => S3Url.Parse(text));
+        return await LoomS3Storage.LocateAsync(text, token);
     }
 
     private static T Parsed<T>(Func<T> parse)

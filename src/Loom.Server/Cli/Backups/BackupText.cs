@@ -1,5 +1,6 @@
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -12,6 +13,7 @@ internal static class BackupText
         data.Facts(
             new BackupOutput(report),
             ("backup", report.Path),
+            ("until", Until(report)),
             ("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}"),
             ("keys", $"{report.KeyCount}, {report.RecordCount} records"),
             ("bytes", $"{report.SizeBytes}"),
@@ -37,6 +39,9 @@ internal static class BackupText
         );
         return ExitCode.Warning;
     }
+
+    public static string? Until(LoomBackupReport report) =>
+        report.CompleteUntil is { } until ? ArchiveErrors.Text(until) : null;
 
     public static string Compaction(long revision) => revision < 0 ? "not compacted" : $"compacted {revision}";
 }

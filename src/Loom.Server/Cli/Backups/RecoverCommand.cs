@@ -164,10 +164,11 @@ internal sealed class RecoverCommand
 
     private static void Advise(CommandSession session, LoomRestoreReport made, string same, string token, bool isCopy)
     {
+        string replaces = made.ReplacedCluster is { } id ? $" --replaces {id:x}" : "";
         foreach (Member other in made.Configuration.Members.Where(one => one.Name != made.MemberName))
         {
             session.Note(
-                $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom backup restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{same}"
+                $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom backup restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{replaces}{same}"
             );
         }
 

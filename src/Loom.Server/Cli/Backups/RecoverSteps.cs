@@ -45,7 +45,7 @@ internal sealed record RecoverSteps(
     public string Next =>
         Plan.Obstacle switch
         {
-            LoomRecoveryObstacle.NoDirectory => $"Restore a backup (loom backup restore), or {Accept}",
+            LoomRecoveryObstacle.NoDirectory => $"Restore a backup (loom backup restore, with --replaces), or {Accept}",
             _ when Plan.HasQuorum => "Next, start these members",
             LoomRecoveryObstacle.OpenVoters => $"{Unseen}. Next, {Look}",
             _ when IsLocal => $"Next: loom recover {string.Join(' ', Paths)}{Given} --data-dir NEW",
@@ -96,7 +96,7 @@ internal sealed record RecoverSteps(
         {
             LoomRecoveryObstacle.NoDirectory => Refuse(
                 $"no directory is in order. {Survivors[0].Path}: {Survivors[0].Problem}",
-                $"restore a backup (loom backup restore), or {Accept}"
+                $"restore a backup (loom backup restore, with --replaces), or {Accept}"
             ),
             LoomRecoveryObstacle.QuorumLeft => Refuse(
                 $"{RecoverText.Sound(Survivors)} can go on alone: a quorum of the cluster is left",

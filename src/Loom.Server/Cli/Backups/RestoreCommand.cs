@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Loom.Server.Cli.Cluster;
+using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Backups;
@@ -25,7 +26,7 @@ internal static class RestoreCommand
         );
         Argument<string> file = command.Argument<string>(
             "file",
-            "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; a file, s3://BUCKET/PREFIX/NAME, or - for standard input"
+            "the folder of an archive, or a file of loom backup save or of etcdctl snapshot save on a node of Loom; either of them as s3://…, or - for standard input"
         );
         member.AddTo(command);
         BackupKeyOption key = new(command);
@@ -35,6 +36,15 @@ internal static class RestoreCommand
             usual: LoomBackup.DefaultRevisionBump
         );
         command.Add(compacted);
+        MomentOptions moment = new("--at", "--rev", "restore the state of the archive at this {0}");
+        Array.ForEach(moment.Both, command.Add);
+        Option<string?> replaces = new("--replaces")
+        {
+            HelpName = "cluster",
+            Description =
+                "the id of the lost cluster whose observers, clients and archive the new one takes over; without it, the new one is a copy",
+        };
+        command.Add(replaces);
         Option<bool> dryRun = command.Flag(
             "--dry-run",
             "verify FILE and the options, say what would be done, and do nothing"
@@ -43,6 +53,8 @@ internal static class RestoreCommand
         {
             LoomOptions options = member.Read(parsed);
             options.BackupKeyFile = key.Path(parsed, session) ?? "";
+            options.ReplacesCluster = parsed.GetValue(replaces) ?? "";
+            ArchiveTarget target = moment.ReadTarget(parsed);
             if (parsed.GetValue(compacted) && parsed.GetValue(bump) == 0)
             {
                 throw CommandException.Usage(
@@ -58,6 +70,8 @@ internal static class RestoreCommand
             {
                 RevisionBump = parsed.GetValue(bump),
                 DryRun = dry,
+                Time = target.Time,
+                Revision = target.Revision is { } revision ? new Revision(revision) : null,
                 Progress = session.Progress.Of("restore"),
             };
             LoomRestoreReport report = await LocalFiles.RunAsync(() =>
@@ -72,7 +86,6 @@ internal static class RestoreCommand
                 );
             }
 
-            await WarnOfLaterClusterAsync(session, input, report, options);
             Warn(session, report);
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
@@ -87,43 +100,6 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>
-    /// Warns if a backup beside this one shows that another cluster has already reached the restored revision. It is
-    /// only a warning, because that cluster may be the one that the other members have just formed from this backup.
-    /// </summary>
-    private static async Task WarnOfLaterClusterAsync(
-        CommandSession session,
-        BackupInput input,
-        LoomRestoreReport report,
-        LoomOptions options
-    )
-    {
-        try
-        {
-            BackupSource backup = new GuardedStorage(input.Storage).SourceOf(input.Name);
-            List<LoomBackupFile> beside = await BackupListing.BesideAsync(backup, session.CancellationToken);
-            if (
-                report.Revision != report.Backup.Revision
-                && EarlierBackups.From(
-                    (report.Backup.ClusterId, report.Backup.Revision.Number),
-                    report.Revision.Number,
-                    beside,
-                    options
-                )
-                    is { } later
-            )
-            {
-                session.Note(
-                    $"warning: the cluster {later.ClusterId:x} has reached revision {later.Revision}, so a new cluster would repeat revisions and fencing tokens. Empty the directory. Then restore {EarlierBackups.Argument(later)}, or this backup with --bump-revision {later.Revision?.Number + LoomBackup.DefaultRevisionBump}"
-                );
-            }
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            // The caller may have the right to read this one file, but not its folder.
-        }
-    }
-
     private static string Next(LoomRestoreReport report) =>
         report.Configuration.Members.Count == 1
             ? "note: start it with: loom serve and the same options"
@@ -133,6 +109,8 @@ internal static class RestoreCommand
         data.Facts(
             new RestoreOutput(report, dry),
             ("backup", $"{report.Backup.Path}, revision {report.Backup.Revision}, hash {report.Backup.Hash}"),
+            ("until", BackupText.Until(report.Backup)),
+            ("replaces", report.ReplacedCluster is { } id ? $"cluster {id:x}" : null),
             ("directory", report.DataDirectory),
             (
                 "member",

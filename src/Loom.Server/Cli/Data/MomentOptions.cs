@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Loom.Platform;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Data;
 
@@ -92,6 +93,19 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
         }
 
         return isTimeOfDay ? time.AddDays(Math.Floor((now - time).TotalDays)) : time;
+    }
+
+    /// <summary>Returns the point that the user has named in an archive. A relative time counts back from now.</summary>
+    public ArchiveTarget ReadTarget(ParseResult parsed)
+    {
+        ArchiveTarget target = new()
+        {
+            Time = parsed.GetValue(time) is { } text ? Parse(timeName, text, DateTimeOffset.Now) : null,
+            Revision = NumberIn(parsed),
+        };
+        return target is { Time: not null, Revision: not null }
+            ? throw CommandException.Usage($"{timeName} and {revisionName} exclude each other", "leave one out")
+            : target;
     }
 
     /// <summary>Returns the revision that the user has named, or null if neither option is given.</summary>

@@ -55,7 +55,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
             long length = RandomAccess.GetLength(file);
             RefuseBackupOfLoom();
             BoltFile database = new(file);
-            bool hasHash = length % BackupArchive.Alignment == BackupArchive.DigestBytes;
+            bool hasHash = length % BackupFormat.Alignment == BackupFormat.DigestBytes;
             if (needsHash && !hasHash)
             {
                 throw CommandException.Failure(
@@ -64,7 +64,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
                 );
             }
 
-            CheckHash(hasHash ? length - BackupArchive.DigestBytes : length, hasHash, session);
+            CheckHash(hasHash ? length - BackupFormat.DigestBytes : length, hasHash, session);
             return new EtcdSnapshot(database, count => Count(count, session));
         }
         catch (Exception exception) when (exception is InvalidDataException or InvalidProtocolBufferException)
@@ -91,7 +91,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
     private void RefuseBackupOfLoom()
     {
         Span<byte> start = stackalloc byte[4];
-        if (RandomAccess.Read(file, start, 0) == start.Length && start.SequenceEqual(BackupArchive.MagicBytes))
+        if (RandomAccess.Read(file, start, 0) == start.Length && start.SequenceEqual(BackupFormat.MagicBytes))
         {
             throw CommandException.Failure(
                 $"{name} is of Loom, not of etcd. Nothing was changed",

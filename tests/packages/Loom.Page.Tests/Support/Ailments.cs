@@ -27,7 +27,6 @@ internal static class Ailments
         File.WriteAllText(options.PeerTls.KeyFile, key.ExportPkcs8PrivateKeyPem());
 
         // No folder can be made in the place of a file.
-        options.BackupSchedule = "24h";
         options.BackupDirectory =
             options.Datacenter == "west" ? options.PeerTls.KeyFile : Path.Combine(folder, "backups");
     }
@@ -39,7 +38,7 @@ internal static class Ailments
         await Wait.UntilAsync(() =>
             names
                 .Select(name => ((LoomStore)fleet.Store(name)).Replica)
-                .All(replica => replica.LastBackup() is not null || replica.BackupProblem() is not null)
+                .All(replica => replica.Archive is { From: not null } or { Problem: not null })
         );
     }
 }

@@ -26,10 +26,16 @@ internal enum BackupFrameKind : byte
     /// The last section of a backup file, with the number of its chunks of records and their total size.
     /// </summary>
     End = 3,
+
+    /// <summary>The first section of a piece of the archive, with the name under which it was written.</summary>
+    PieceName = 4,
+
+    /// <summary>A section of a piece of the archive, with consecutive entries of the log.</summary>
+    Entries = 5,
 }
 
 /// <summary>
-/// Defines the file format of a backup, called the archive, which holds one state of the store. It has the envelope of
+/// Defines the file format of a backup, which holds one state of the store. It has the envelope of
 /// etcd's snapshots: a multiple of 512 bytes, followed by their SHA-256. That is why
 /// <c>etcdctl snapshot save</c> accepts it. The format is little-endian:
 /// <code>
@@ -43,7 +49,7 @@ internal enum BackupFrameKind : byte
 ///      SHA-256 of everything before, 32 bytes
 /// </code>
 /// </summary>
-internal static class BackupArchive
+internal static class BackupFormat
 {
     public const int PreambleBytes = 16;
     public const int FrameHeaderBytes = 24;
@@ -62,7 +68,7 @@ internal static class BackupArchive
     private const uint Magic = 0x4B42_4D4C;
     private const ushort Format = 3;
 
-    /// <summary>The bytes with which every archive starts.</summary>
+    /// <summary>The bytes with which every backup starts.</summary>
     public static ReadOnlySpan<byte> MagicBytes => "LMBK"u8;
 
     public static void WritePreamble(Span<byte> bytes)
@@ -73,9 +79,9 @@ internal static class BackupArchive
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[12..], Crc32C.Continue(0, bytes[..12]));
     }
 
-    /// <summary>Verifies the first 16 bytes of an archive.</summary>
-    /// <exception cref="RaftException">CannotOpen: the archive has another format version. Corruption: the bytes are
-    /// not the start of an archive.</exception>
+    /// <summary>Verifies the first 16 bytes of a backup.</summary>
+    /// <exception cref="RaftException">CannotOpen: the backup has another format version. Corruption: the bytes are
+    /// not the start of a backup.</exception>
     public static void ReadPreamble(ReadOnlySpan<byte> bytes)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)
@@ -119,6 +125,35 @@ internal static class BackupArchive
         body.CopyTo(frame[(FrameHeaderBytes + cursor.Length)..]);
         BinaryPrimitives.WriteUInt32LittleEndian(frame, Crc32C.Continue(0, frame[4..]));
         target.Advance(length);
+    }
+
+    /// <summary>Verifies the frame without a cursor at an offset, moves past it, and returns its body.</summary>
+    public static ReadOnlySpan<byte> ReadFrame(
+        ReadOnlySpan<byte> file,
+        ref int offset,
+        long number,
+        out BackupFrameKind kind
+    )
+    {
+        ReadOnlySpan<byte> rest = file[offset..];
+        int length = rest.Length < FrameHeaderBytes ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest[20..]);
+        if (length < 0 || length > rest.Length - FrameHeaderBytes)
+        {
+            throw Damaged(offset, "it ends too early");
+        }
+
+        ReadOnlySpan<byte> frame = rest[..(FrameHeaderBytes + length)];
+        if (
+            BinaryPrimitives.ReadUInt32LittleEndian(frame) != Crc32C.Continue(0, frame[4..])
+            || BinaryPrimitives.ReadInt64LittleEndian(frame[8..]) != number
+        )
+        {
+            throw Damaged(offset, "a frame was changed or moved");
+        }
+
+        kind = (BackupFrameKind)frame[4];
+        offset += frame.Length;
+        return frame[FrameHeaderBytes..];
     }
 
     public static RaftException Damaged(long offset, string what) =>

@@ -12,7 +12,7 @@ namespace Loom.Store.Tests.Snapshots;
 /// <summary>
 /// The bytes of a backup: what is in it, its envelope, and that nothing that was damaged passes for one.
 /// </summary>
-internal sealed class BackupArchiveTests
+internal sealed class BackupFormatTests
 {
     [Test]
     public async Task It_says_what_it_holds_and_has_the_envelope_of_etcds_snapshots()
@@ -200,16 +200,16 @@ internal sealed class BackupArchiveTests
 
     private static List<byte[]> Split(byte[] archive, out byte[] preamble)
     {
-        preamble = archive[..BackupArchive.PreambleBytes];
+        preamble = archive[..BackupFormat.PreambleBytes];
         List<byte[]> frames = [];
         for (
-            int at = BackupArchive.PreambleBytes;
+            int at = BackupFormat.PreambleBytes;
             frames.Count == 0 || frames[^1][4] != (byte)BackupFrameKind.End;
             at += frames[^1].Length
         )
         {
             int length =
-                BackupArchive.FrameHeaderBytes
+                BackupFormat.FrameHeaderBytes
                 + BinaryPrimitives.ReadInt32LittleEndian(archive.AsSpan(at + 16))
                 + BinaryPrimitives.ReadInt32LittleEndian(archive.AsSpan(at + 20));
             frames.Add(archive[at..(at + length)]);

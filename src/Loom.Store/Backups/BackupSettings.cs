@@ -1,44 +1,64 @@
 using System.Globalization;
-using Loom.Raft.Platform;
 
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// Validates and interprets the options of scheduled backups. It never accesses the backup folder, because a folder
+/// Validates and interprets the options of backups. It never accesses the backup folder, because a folder
 /// that hangs must not block a start.
 /// </summary>
 internal static class BackupSettings
 {
-    /// <summary>
-    /// The schedule of a member that takes no backups itself, but knows where the cluster's backups are.
-    /// </summary>
-    public const string Off = "off";
-
     private const string Folder = "LoomOptions.BackupDirectory (--backup-dir)";
     private const string Storage = "LoomOptions.BackupStorage (--backup-url)";
-    private const string Schedule = "LoomOptions.BackupSchedule (--backup-schedule)";
     private const string KeyFile = "LoomOptions.BackupKeyFile (--backup-key-file)";
 
-    public static bool HavePlace(LoomOptions options) => !string.IsNullOrEmpty(options.BackupSchedule);
+    public static bool HavePlace(LoomOptions options) =>
+        options.BackupStorage is not null || !string.IsNullOrEmpty(options.BackupDirectory);
 
-    public static bool AreScheduled(LoomOptions options) => HavePlace(options) && options.BackupSchedule != Off;
+    public static bool Ignores(LoomOptions options, ulong? cluster) =>
+        options.IgnoreBackupsOf.Any(id => ClusterId(id) == cluster);
+
+    /// <summary>Parses a date with a time and a zone. Returns null if the text is not one.</summary>
+    public static DateTimeOffset? Time(string text) =>
+        DateTimeOffset.TryParseExact(
+            text,
+            ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz"],
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out DateTimeOffset time
+        )
+            ? time
+            : null;
+
+    /// <summary>Returns a sentence for each option of a restore whose text cannot be read.</summary>
+    public static IEnumerable<string> RestoreErrors(LoomOptions options)
+    {
+        if (options.ReplacesCluster.Length > 0 && ClusterId(options.ReplacesCluster) is null)
+        {
+            yield return $"LoomOptions.ReplacesCluster (--replaces) is '{options.ReplacesCluster}': use the id of a cluster, as loom backup list shows it.";
+        }
+
+        if (options.RestoreAt.Length > 0 && Time(options.RestoreAt) is null)
+        {
+            yield return $"LoomOptions.RestoreAt (--restore-at) is '{options.RestoreAt}': use a date with a time and a zone, such as 2030-01-04T14:05:00Z.";
+        }
+    }
 
     /// <summary>Parses a cluster id in hexadecimal. Returns null if the text is not one.</summary>
     public static ulong? ClusterId(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : null;
 
     /// <summary>
-    /// Returns the storage for the scheduled backups. A backup folder may be on a disk that a member needs, so a backup
+    /// Returns the storage of the archive. A backup folder may be on a disk that a member needs, so a backup
     /// must leave twice as much space free as the level at which a member counts as short of disk.
     /// </summary>
-    public static GuardedStorage StorageOf(LoomOptions options, Func<string, long>? freeBytes = null) =>
+    public static GuardedStorage StorageOf(LoomOptions options) =>
         new(
             options.BackupStorage
                 ?? new BackupFolder(options.BackupDirectory)
                 {
                     IsMadeOnDemand = true,
                     ReserveBytes = 2 * Math.Min(options.MinFreeDiskBytes, long.MaxValue / 4),
-                    FreeBytes = freeBytes ?? Posix.FreeBytes,
                 }
         );
 
@@ -56,30 +76,22 @@ internal static class BackupSettings
             yield return $"LoomOptions.IgnoreBackupsOf (--ignore-backups-of) has '{wrong}': use ids of clusters, as loom backup list shows them.";
         }
 
+        foreach (string error in RestoreErrors(options))
+        {
+            yield return error;
+        }
+
         if (!HavePlace(options))
         {
-            if (
-                hasFolder
-                || hasStorage
-                || (!string.IsNullOrEmpty(options.BackupKeyFile) && options.RestoreFrom.Length == 0)
-            )
+            if (!string.IsNullOrEmpty(options.BackupKeyFile) && options.RestoreFrom.Length == 0)
             {
-                yield return $"{(hasFolder ? Folder : hasStorage ? Storage : KeyFile)} is set, but no backup is scheduled: set {Schedule}, for example to 6h. If other members take them, set it to {Off}.";
+                yield return $"{KeyFile} is set, but backups have no place: set {Folder}, or {Storage}.";
             }
 
             yield break;
         }
 
-        if (AreScheduled(options) && BackupTimes.Parse(options.BackupSchedule) is null)
-        {
-            yield return $"{Schedule} is '{options.BackupSchedule}': use an interval from 1s to 8784h, such as 6h, or a cron expression such as '30 2 * * *'.";
-        }
-
-        if (!hasFolder && !hasStorage)
-        {
-            yield return $"Backups are scheduled, but have no folder: set {Folder}, or {Storage}.";
-        }
-        else if (hasFolder && hasStorage)
+        if (hasFolder && hasStorage)
         {
             yield return $"{Folder} and {Storage} are both set, and a member writes its backups to one place: leave one out.";
         }

@@ -1,0 +1,72 @@
+using Loom.Raft;
+using Loom.Raft.Host;
+using Loom.Raft.Model;
+using Loom.Store.Model;
+using Loom.Store.Replica;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Loom.Store.Backups;
+
+/// <summary>What the parts of a member's archiver share.</summary>
+internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
+{
+    public StoreReplica Replica => replica;
+
+    public IRaftNode Node => node;
+
+    public CommittedLog Entries { get; } = node.Committed;
+
+    public GuardedStorage Storage { get; } = BackupSettings.StorageOf(replica.Options);
+
+    public ILogger Log { get; } =
+        (replica.Options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
+
+    public ArchivePace Pace => replica.Options.ArchivePace;
+
+    /// <summary>The agreed date, in milliseconds since 1970.</summary>
+    public long Date => replica.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>The cluster time, in seconds.</summary>
+    public long Elapsed => replica.ClusterTime / 1_000_000_000;
+
+    /// <summary>Reads the key file again, so that a rotation needs no restart.</summary>
+    public LoomBackupKeys? LoadKeys() => BackupSettings.Keys(replica.Options);
+
+    /// <summary>Returns the description of a new file of this member, without its range and its date.</summary>
+    public ArchiveFile NewFile(long generation) =>
+        new()
+        {
+            Generation = generation,
+            Cluster = Entries.Lineage.Cluster,
+            Revision = replica.Machine.Revision,
+            Elapsed = Elapsed,
+            Writer = node.Status.MemberId.Value,
+        };
+
+    /// <summary>Throws unless this cluster may add files to the archive (rule B4).</summary>
+    /// <exception cref="IOException">The archive belongs to another cluster.</exception>
+    public void RequireOwner(ArchiveListing listing)
+    {
+        Lineage own = Entries.Lineage;
+        if (listing.Current is not { Cluster: var owner } || own.IsOrReplaces(owner))
+        {
+            return;
+        }
+
+        const string Fix = "Give this cluster a place of its own (--backup-dir or --backup-url).";
+        if (own.CopyOf != 0)
+        {
+            throw new IOException(
+                $"This cluster is a copy of {own.CopyOf:x}, and writes nothing into the archive of the cluster {owner:x}. {Fix}"
+            );
+        }
+
+        if (!BackupSettings.Ignores(replica.Options, owner))
+        {
+            throw new IOException(
+                $"The archive there belongs to the cluster {owner:x}, which this one has not replaced. {Fix} If that cluster is gone for good, add --ignore-backups-of {owner:x} instead."
+            );
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using System.Globalization;
+
+namespace Loom.Store.Backups;
+
+/// <summary>The reasons why an archive does not give the state that was asked for.</summary>
+internal static class ArchiveErrors
+{
+    private const string NameTime =
+        "To use a state that it has, name its time with --at (loom serve: --restore-at, LoomOptions.RestoreAt).";
+
+    /// <summary>Formats a time so that the options accept it, and mean exactly this moment.</summary>
+    public static string Text(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);
+
+    public static LoomException Refused(string text) => new(LoomErrorCode.CannotOpen, $"{text} Nothing was changed.");
+
+    public static LoomException None(string place) =>
+        Refused(
+            $"{place} holds no archive. Name the --backup-dir or --backup-url of a member, or one backup file. loom backup list shows what is there."
+        );
+
+    public static LoomException OfOtherCluster(string place, ulong found, ulong wanted) =>
+        Refused($"{place} belongs to the cluster {found:x}, and not to {wanted:x}. Name the backups of that cluster.");
+
+    public static LoomException Contested(string place) =>
+        Refused(
+            $"Two clusters have started an archive in {place}. The names of the files have their ids: move those of one cluster to another place."
+        );
+
+    public static LoomException NotReached(string place, ArchiveTarget target, ArchiveListing listing) =>
+        Refused(
+            $"The archive in {place} does not reach {(target.Time is { } time ? Text(time) : $"revision {target.Revision}")}. {listing.DescribeReach()} Name a point in that time. A restore without a time gives the newest state."
+        );
+
+    public static LoomException Hole(string place, string where, ArchiveListing listing) =>
+        new(
+            LoomErrorCode.Corruption,
+            $"The archive in {place} has a hole: {where}. Nothing was changed. Put the missing files back, if you have them. {listing.DescribeReach()} {NameTime}"
+        );
+
+    public static LoomException Damaged(string path, string what, long goodUntil) =>
+        new(
+            LoomErrorCode.Corruption,
+            $"{path}: {what} Nothing was changed. The archive is intact until {Text(DateTimeOffset.FromUnixTimeMilliseconds(goodUntil))}. {NameTime}"
+        );
+
+    public static LoomException Ambiguous(string place, long revision) =>
+        Refused(
+            $"The dates in the archive in {place} pass that time more than once, because the cluster's clocks were wrong. One such point is near revision {revision}. Name a revision instead (--rev)."
+        );
+}

@@ -1,0 +1,89 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.Raft;
+using Loom.Store.Inspection;
+using Loom.Store.Model;
+
+namespace Loom.Store.Backups;
+
+/// <summary>
+/// Finds the member that already writes the archive in this member's place. No lock is needed: pieces hold committed
+/// entries and never change, so a second writer only wastes requests (rule B1).
+/// </summary>
+/// <remarks>
+/// Equal paths do not show that two members share a folder. So a member looks for the writer's last piece in its own
+/// place. Members with local folders therefore each keep a whole archive.
+/// </remarks>
+internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> own) : IDisposable
+{
+    private const string Topic = "loom.archive";
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    private readonly IDisposable handler = context.Node.Rpc.Handle(Topic, (_, _) =>
+        ValueTask.FromResult(JsonSerializer.SerializeToUtf8Bytes(own(), ArchiveJson.Default.ArchiveStatus))
+    );
+
+    // The writer whose piece this member has found in its own place.
+    private (MemberId Id, string Place)? verified;
+
+    /// <summary>Returns the status of another member that writes here and keeps up, or null if there is none.</summary>
+    /// <param name="isWriter">True if this member writes too. Of two writers, the one with the higher id gives way.</param>
+    /// <param name="token">Stops the waiting.</param>
+    public async Task<ArchiveStatus?> FindWriterAsync(bool isWriter, CancellationToken token)
+    {
+        MemberId failed = default;
+        if (verified is var (id, place))
+        {
+            if (await AskAsync(id, token).ConfigureAwait(false) is { } same && same.Place == place)
+            {
+                return same;
+            }
+
+            failed = id;
+            verified = null;
+        }
+
+        MemberId self = context.Node.Status.MemberId;
+        MemberId[] others =
+        [
+            .. context
+                .Node.Configuration.Members.Select(member => member.Id)
+                .Where(other => other != self && other != failed && (!isWriter || other.Value < self.Value)),
+        ];
+        ArchiveStatus?[] responses = await Task.WhenAll(others.Select(other => AskAsync(other, token)))
+            .ConfigureAwait(false);
+        foreach ((MemberId other, ArchiveStatus? status) in others.Zip(responses))
+        {
+            if (status is { LastPiece: null } && status.Place == context.Storage.Location)
+            {
+                // That member is about to write its first piece, which the next round can look for.
+                return status;
+            }
+
+            if (status?.LastPiece is { } piece && await context.Storage.ExistsAsync(piece, token).ConfigureAwait(false))
+            {
+                verified = (other, status.Place);
+                return status;
+            }
+        }
+
+        return null;
+    }
+
+    public void Dispose() => handler.Dispose();
+
+    private async Task<ArchiveStatus?> AskAsync(MemberId member, CancellationToken token)
+    {
+        MemberResponse response = await context
+            .Node.Rpc.CallAsync(member, Topic, default, Timeout, token)
+            .ConfigureAwait(false);
+        ArchiveStatus? status = response.Problem is null
+            ? ReportJson.Read(response.Bytes.Span, ArchiveJson.Default.ArchiveStatus)
+            : null;
+        return status is { IsWriting: true } ? status : null;
+    }
+}
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(ArchiveStatus))]
+internal sealed partial class ArchiveJson : JsonSerializerContext;

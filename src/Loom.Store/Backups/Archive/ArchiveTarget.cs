@@ -1,0 +1,49 @@
+namespace Loom.Store.Backups;
+
+/// <summary>The state that a reader wants from an archive. By default, that is the newest one.</summary>
+internal sealed record ArchiveTarget
+{
+    /// <summary>The cluster to which the state must belong, or null for the one that the archive has.</summary>
+    public ulong? Cluster { get; init; }
+
+    /// <summary>The time whose state is wanted. That state has no later write.</summary>
+    public DateTimeOffset? Time { get; init; }
+
+    /// <summary>The revision that is wanted, in place of a time.</summary>
+    public long? Revision { get; init; }
+
+    /// <summary>The folder whose disk holds the state while it is read.</summary>
+    public string ScratchDirectory { get; init; } = Path.GetTempPath();
+
+    public bool IsNewest => Time is null && Revision is null;
+
+    /// <summary>Returns the base from which the replay starts.</summary>
+    /// <exception cref="LoomException">The archive has no such base.</exception>
+    public ArchiveFile FindBase(ArchiveListing listing, string place)
+    {
+        ArchiveGeneration current = listing.Current ?? throw ArchiveErrors.None(place);
+        if (listing.IsContested && Cluster is null)
+        {
+            throw ArchiveErrors.Contested(place);
+        }
+
+        ArchiveGeneration[] own = [.. listing.Generations.Where(one => Cluster is null || one.Cluster == Cluster)];
+        if (own.Length == 0)
+        {
+            throw ArchiveErrors.OfOtherCluster(place, current.Cluster, Cluster!.Value);
+        }
+
+        if (IsNewest)
+        {
+            return own[^1].Bases is [.., var newest]
+                ? newest
+                : throw ArchiveErrors.Hole(place, "its newest files have no base", listing);
+        }
+
+        ArchiveFile[] bases = [.. own.SelectMany(one => one.Bases)];
+        ArchiveFile found = bases.LastOrDefault(file => file.Time <= Time || file.Revision <= Revision)
+            ?? throw ArchiveErrors.NotReached(place, this, listing);
+        bool datesGoBack = bases.TakeWhile(file => file != found).LastOrDefault()?.Time > Time;
+        return datesGoBack ? throw ArchiveErrors.Ambiguous(place, found.Revision) : found;
+    }
+}

@@ -1,0 +1,317 @@
+using System.Diagnostics;
+using Loom.Platform;
+using Loom.Raft;
+using Loom.Raft.Platform;
+using Loom.Store.Model;
+using Loom.Store.Replica;
+using Loom.Store.State;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Backups;
+
+/// <summary>
+/// Runs the continuous backup on one member. Each second it either checks that another member writes the archive, or
+/// appends the new entries itself. All its lasting state is in the storage, and no failure here reaches the member.
+/// </summary>
+internal sealed class Archiver : IAsyncDisposable
+{
+    // A writer that has completed no round for this long no longer keeps the others from writing.
+    private static readonly TimeSpan TakeoverAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConfirmationWait = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan LastRoundTimeout = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(0.5);
+
+    private readonly ArchiveContext context;
+    private readonly ArchivePeers peers;
+    private readonly ArchiveUpkeep upkeep;
+    private readonly UpkeepSchedule schedule;
+    private readonly PeriodicTimer timer;
+    private readonly CancellationTokenSource closing = new();
+    private readonly LogThrottle failureLine = LogThrottle.EveryTenSeconds();
+    private readonly Task running;
+
+    private Task<Confirmation?>? confirming;
+    private Task<ArchiveStatus?>? rival;
+    private volatile ArchiveWriter? writer;
+    private volatile ArchiveStatus? followed;
+    private volatile string? failure;
+    private volatile bool isCandidate;
+    private long failures;
+
+    // Timestamps: up to when all writes can be restored, and when this member last made progress as the writer.
+    private long safeAt = Stopwatch.GetTimestamp();
+    private long progressAt;
+
+    public Archiver(StoreReplica replica, RaftNode node)
+    {
+        context = new ArchiveContext(replica, node);
+        upkeep = new ArchiveUpkeep(context);
+        schedule = new UpkeepSchedule(context, upkeep, Report);
+        peers = new ArchivePeers(context, Status);
+        timer = new PeriodicTimer(context.Pace.Round);
+        replica.ReadArchive = Status;
+        _ = replica.Meter?.CreateObservableGauge(
+            "loom.backup.unarchived",
+            () => Status().UnarchivedSeconds,
+            "s",
+            "How far the archive is behind: the writes of this time would be lost with all members."
+        );
+        _ = replica.Meter?.CreateObservableGauge(
+            "loom.backup.damaged",
+            () => Status().Damage is null ? 0 : 1,
+            description: "1 if a file of the archive has vanished or is damaged."
+        );
+        _ = replica.Meter?.CreateObservableCounter(
+            "loom.backup.failures",
+            () => Volatile.Read(ref failures),
+            description: "Attempts to write the archive that failed since this member started."
+        );
+        CancellationToken token = closing.Token;
+        running = Task.Run(() => RunAsync(token), token);
+    }
+
+    /// <summary>Archives the last entries, if the storage takes them in time. The member must close in any case.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        timer.Dispose();
+        peers.Dispose();
+        await running.WaitAsync(LastRoundTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await closing.CancelAsync().ConfigureAwait(false);
+        await context
+            .Replica.DroppedErrors.AwaitAsync(running.WaitAsync(CancelTimeout), "write the archive")
+            .ConfigureAwait(false);
+        closing.Dispose();
+    }
+
+    private ArchiveStatus Status()
+    {
+        ArchiveWriter? own = writer;
+        ArchiveStatus status = followed
+            ?? new ArchiveStatus
+            {
+                Writer = own is null ? null : context.Replica.Options.Name,
+                From = upkeep.From?.Time,
+                Until = own?.LastPiece?.Time,
+                LastPiece = own?.LastPiece?.Name,
+                Problem = failure ?? schedule.Problem,
+                Damage = upkeep.Damage,
+            };
+        return status with
+        {
+            Place = context.Storage.Location,
+            UnarchivedSeconds = Stopwatch.GetElapsedTime(Volatile.Read(ref safeAt)).TotalSeconds,
+            IsWriting =
+                isCandidate
+                && failure is null
+                && Stopwatch.GetElapsedTime(Volatile.Read(ref progressAt)) < TakeoverAfter,
+        };
+    }
+
+    private async Task RunAsync(CancellationToken token)
+    {
+        Announce();
+        do
+        {
+            await TryRoundAsync(token).ConfigureAwait(false);
+        } while (await timer.WaitForNextTickAsync(token).ConfigureAwait(false));
+
+        if (followed is null)
+        {
+            await TryRoundAsync(token).ConfigureAwait(false);
+        }
+
+        await schedule.Running.ConfigureAwait(false);
+    }
+
+    private async Task TryRoundAsync(CancellationToken token)
+    {
+        try
+        {
+            await RoundAsync(token).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (!token.IsCancellationRequested)
+        {
+            // Whether the last piece was stored is unknown, so the next round starts from a listing.
+            failure = exception.Message;
+            writer = null;
+            followed = null;
+            rival = null;
+            isCandidate = false;
+            Report(exception);
+        }
+    }
+
+    private async Task RoundAsync(CancellationToken token)
+    {
+        if (!HasData())
+        {
+            Volatile.Write(ref safeAt, Stopwatch.GetTimestamp());
+            return;
+        }
+
+        if (await FindOtherWriterAsync(token).ConfigureAwait(false) is { } other)
+        {
+            Follow(other);
+            return;
+        }
+
+        followed = null;
+        if (writer is not null && writer == schedule.Outdated)
+        {
+            writer = null;
+            schedule.Reset();
+        }
+
+        Confirmation? confirmed = await TryConfirmAsync(token).ConfigureAwait(false);
+
+        // This throws if the member's state is known to be wrong (rule S5).
+        _ = context.Replica.Machine.Serving;
+        writer ??= await ArchiveWriter.OpenAsync(context, confirmed, token).ConfigureAwait(false);
+        if (writer is not { } open)
+        {
+            return;
+        }
+
+        await open.AppendAsync(confirmed, token).ConfigureAwait(false);
+        failure = null;
+        if (confirmed is not null)
+        {
+            Volatile.Write(ref progressAt, Stopwatch.GetTimestamp());
+            if (upkeep.From?.Generation == open.Generation)
+            {
+                Volatile.Write(ref safeAt, confirmed.Timestamp);
+            }
+
+            schedule.StartIfDue(open, token);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether there is anything to archive. An archive of a cluster that was never used would only keep the
+    /// next one from forming.
+    /// </summary>
+    private bool HasData() =>
+        !context.Replica.Machine.IsAwaited
+        && context.Replica.Machine.Current is { Import: null } state
+        && (state.Revision > MachineState.Initial.Revision || state.Auth.State.Users.Count > 0);
+
+    private async Task<ArchiveStatus?> FindOtherWriterAsync(CancellationToken token)
+    {
+        if (isCandidate)
+        {
+            // A writer asks in the background, so that a member which does not respond delays no piece.
+            rival ??= FindRivalAsync(token);
+            if (!rival.IsCompleted)
+            {
+                return null;
+            }
+
+            ArchiveStatus? found = await rival.ConfigureAwait(false);
+            rival = null;
+            return found;
+        }
+
+        long asked = Stopwatch.GetTimestamp();
+        if (await peers.FindWriterAsync(isWriter: false, token).ConfigureAwait(false) is { } other)
+        {
+            return other;
+        }
+
+        // Members that start together all get here. Each says so and asks again, unless that would take long.
+        Volatile.Write(ref progressAt, Stopwatch.GetTimestamp());
+        isCandidate = true;
+        followed = null;
+        return Stopwatch.GetElapsedTime(asked) < ConfirmationWait
+            ? await peers.FindWriterAsync(isWriter: true, token).ConfigureAwait(false)
+            : null;
+    }
+
+    private async Task<ArchiveStatus?> FindRivalAsync(CancellationToken token)
+    {
+        await Task.Delay(2 * context.Pace.Round, token).ConfigureAwait(false);
+        ArchiveStatus? other = await peers.FindWriterAsync(isWriter: true, token).ConfigureAwait(false);
+        return other?.LastPiece is null ? null : other;
+    }
+
+    private void Follow(ArchiveStatus other)
+    {
+        isCandidate = false;
+        writer = null;
+        failure = null;
+        confirming = null;
+        followed = other;
+        schedule.Reset();
+        if (other.LastPiece is { } name && ArchiveFile.Parse(name) is { } piece)
+        {
+            context.Entries.KeepAfter(piece.Last);
+            Volatile.Write(
+                ref safeAt,
+                Stopwatch.GetTimestamp() - (long)(other.UnarchivedSeconds * Stopwatch.Frequency)
+            );
+        }
+    }
+
+    /// <summary>Asks a quorum how far the log goes. A slow response is used in a later round.</summary>
+    private async Task<Confirmation?> TryConfirmAsync(CancellationToken token)
+    {
+        Task<Confirmation?> asking = confirming ??= ConfirmAsync(token);
+        await ((Task)asking).WaitAsync(ConfirmationWait, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!asking.IsCompleted)
+        {
+            return null;
+        }
+
+        confirming = null;
+        return await asking.ConfigureAwait(false);
+    }
+
+    private async Task<Confirmation?> ConfirmAsync(CancellationToken token)
+    {
+        long asked = Stopwatch.GetTimestamp();
+        try
+        {
+            long index = await context.Node.ReadIndexAsync(token).ConfigureAwait(false);
+
+            // A member that has just started knows the cluster's date only once it has heard its quorum (rule T6).
+            long date = context.Date - (long)Math.Ceiling(Stopwatch.GetElapsedTime(asked).TotalMilliseconds);
+            return new Confirmation(index, date, asked);
+        }
+        catch (RaftException)
+        {
+            // The status of the member already says why it has no quorum.
+            return null;
+        }
+    }
+
+    private void Report(Exception exception)
+    {
+        _ = Interlocked.Increment(ref failures);
+        if (failureLine.TryTake(MonotonicClock.Nanoseconds))
+        {
+            context.Log.LogError(
+                BackupEvents.BackupFailed,
+                "Backups into {Place} fail. The member keeps serving, and tries again. {Reason}",
+                context.Storage.Location,
+                exception.Message
+            );
+        }
+    }
+
+    private void Announce()
+    {
+        LoomOptions options = context.Replica.Options;
+        context.Log.LogInformation(
+            BackupEvents.ArchiveConfigured,
+            "Continuous backups go into {Place}, and are kept for {Days} days.",
+            context.Storage.Location,
+            options.BackupKeepDays
+        );
+        if (string.IsNullOrEmpty(options.BackupKeyFile))
+        {
+            context.Log.LogWarning(
+                BackupEvents.BackupsNotEncrypted,
+                "The backups are not encrypted, and they hold every value. To encrypt them, set --backup-key-file (LoomOptions.BackupKeyFile)."
+            );
+        }
+    }
+}

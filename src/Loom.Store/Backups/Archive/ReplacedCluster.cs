@@ -1,0 +1,156 @@
+using Loom.Platform;
+using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Store.Snapshots;
+
+namespace Loom.Store.Backups;
+
+/// <summary>The cluster that a restore replaces, as its archive shows it (rule B4).</summary>
+/// <param name="Lineage">Its history, with which the new cluster proves to the fleet that it is the successor.</param>
+/// <param name="Revision">The highest revision that it is known to have reached.</param>
+internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
+{
+    /// <summary>
+    /// Returns why this cluster cannot be replaced, or null if it can. The flags of a restore may have stayed in a unit
+    /// file, or have been copied into a rehearsal. So the cluster must still own its archive, and have stopped writing it.
+    /// </summary>
+    public static async Task<string?> ObstacleAsync(
+        BackupSource source,
+        ulong id,
+        LoomOptions options,
+        CancellationToken token
+    )
+    {
+        if (await FindArchiveAsync(source, options, token).ConfigureAwait(false) is not var (storage, current))
+        {
+            return null;
+        }
+
+        if (current.Cluster != id)
+        {
+            return $"the archive in {storage.Location} belongs to the cluster {current.Cluster:x}, and not to {id:x}. If that cluster runs, an empty member joins it. If it is lost, restore with --restore-from {ShellWord.Of(storage.Location)} --replaces {current.Cluster:x}";
+        }
+
+        // The date only shortens the wait. A cluster that runs adds a piece in this time, even without writes.
+        TimeSpan age = DateTimeOffset.UtcNow - current.End.Time;
+        for (
+            TimeSpan silence = age > TimeSpan.Zero ? age : TimeSpan.Zero;
+            silence < options.ArchivePace.Silence;
+            silence += options.ArchivePace.Round
+        )
+        {
+            await Task.Delay(options.ArchivePace.Round, token).ConfigureAwait(false);
+            ArchiveListing later = await ArchiveListing.ReadAsync(storage, token).ConfigureAwait(false);
+            if (later.Current?.End.Date > current.End.Date)
+            {
+                return $"the cluster {id:x} still runs, and writes its archive in {storage.Location}. For a rehearsal, leave --replaces out. To replace that cluster, stop its members first";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Describes the cluster with this id, which must be that of the restored state or a successor. Returns null if the
+    /// backup alone says all that is needed.
+    /// </summary>
+    public static async Task<ReplacedCluster?> FindAsync(
+        BackupSource source,
+        InspectedBackup backup,
+        ulong id,
+        LoomOptions options,
+        CancellationToken token
+    )
+    {
+        ulong restored = backup.Report.ClusterId;
+        if (!source.IsArchive && restored == id)
+        {
+            return null;
+        }
+
+        if (
+            await FindArchiveAsync(source, options, token).ConfigureAwait(false) is var (storage, current)
+            && current.Cluster == id
+        )
+        {
+            ArchiveListing listing = await ArchiveListing.ReadAsync(storage, token).ConfigureAwait(false);
+            ArchiveGeneration[] own = [.. listing.Generations.Where(one => one.Cluster == id)];
+            Lineage lineage = RaftRestoration.LineageOf(backup.Description);
+            if (restored != id)
+            {
+                // A successor that was lost before its first base has left only its id.
+                lineage = own.SelectMany(one => one.Bases).LastOrDefault() is { } start
+                    ? RaftRestoration.LineageOf(
+                        await BackupFile
+                            .ReadStartAsync(storage.SourceOf(start.Name), BackupSettings.Keys(options), token)
+                            .ConfigureAwait(false)
+                    )
+                    : lineage.Restored(restored, isCopy: false) with
+                    {
+                        Cluster = id,
+                        TokenProof = lineage.TokenProof,
+                    };
+            }
+
+            if (lineage.IsOrReplaces(restored))
+            {
+                // Only a replay to the end proves that the archive has all that an observer has.
+                long until = restored == id ? backup.Report.CompleteUntil?.ToUnixTimeMilliseconds() ?? 0 : 0;
+                return new(
+                    lineage with
+                    {
+                        ArchivedUntil = until,
+                    },
+                    own.Max(one => one.Files.Max(file => file.Revision))
+                );
+            }
+        }
+
+        throw ArchiveErrors.OfOtherCluster(source.Path, restored, id);
+    }
+
+    /// <summary>
+    /// Returns the archive that is being restored. For a single backup, it returns the archive in the member's own place,
+    /// or else the one beside the file, or null.
+    /// </summary>
+    private static async Task<(GuardedStorage Storage, ArchiveGeneration Current)?> FindArchiveAsync(
+        BackupSource source,
+        LoomOptions options,
+        CancellationToken token
+    )
+    {
+        List<GuardedStorage> places = [];
+        if (!source.IsArchive && BackupSettings.HavePlace(options))
+        {
+            places.Add(BackupSettings.StorageOf(options));
+        }
+
+        places.Add(
+            source is { IsArchive: false, Storage.IsFolder: true }
+                ? new GuardedStorage(new BackupFolder(Path.GetDirectoryName(Path.GetFullPath(source.Path))!))
+                : source.Storage
+        );
+        foreach (GuardedStorage storage in places)
+        {
+            try
+            {
+                ArchiveListing listing = await ArchiveListing.ReadAsync(storage, token).ConfigureAwait(false);
+                if (
+                    listing.Current is { } current
+                    && (source.IsArchive || !BackupSettings.Ignores(options, current.Cluster))
+                )
+                {
+                    return (storage, current);
+                }
+            }
+            catch (Exception exception)
+                when (!source.IsArchive && exception is IOException or UnauthorizedAccessException)
+            {
+                // The operator has named a file, so the loss of the archive must not keep the cluster down.
+                continue;
+            }
+        }
+
+        return null;
+    }
+}

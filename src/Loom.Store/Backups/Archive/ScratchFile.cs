@@ -1,0 +1,25 @@
+namespace Loom.Store.Backups;
+
+/// <summary>A temporary file for decrypted data. It has no name, so not even a killed process leaves it behind.</summary>
+internal static class ScratchFile
+{
+    public static FileStream Create(string directory)
+    {
+        string path = Path.Combine(directory, $"loom-scratch-{Guid.NewGuid():N}");
+        FileStreamOptions options = new()
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.Delete,
+            BufferSize = 64 << 10,
+        };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        FileStream file = new(path, options);
+        File.Delete(path);
+        return file;
+    }
+}

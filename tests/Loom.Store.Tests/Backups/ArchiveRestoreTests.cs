@@ -1,0 +1,249 @@
+using System.Text.RegularExpressions;
+using Loom.Store.Backups;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Backups;
+
+/// <summary>The reader gives exactly the state that was asked for, or refuses (B3, B4). Real stores on real disks.</summary>
+[Category(Tier.Slow)]
+internal sealed class ArchiveRestoreTests : BackupFolderTest
+{
+    [Test]
+    public async Task A_restore_to_a_time_has_the_hash_that_the_cluster_had_then()
+    {
+        List<(DateTimeOffset Time, HashResult Hash)> moments = [];
+        await using LoomStore store = await LoomStore.OpenAsync(Options());
+        for (int round = 0; round < 3; round++)
+        {
+            await store.PutAsync("secret"u8.ToArray(), Secret);
+            await BackedUpAsync(store);
+            await Task.WhenAll(Enumerable.Range(0, 200).Select(i => store.PutAsync($"k{i}", round)));
+            await store.Maintenance.CompactAsync(store.Status.Revision);
+            await store.DeleteAsync($"k{round}");
+            moments.Add((await BetweenWritesAsync(), await store.Maintenance.ComputeHashAsync()));
+        }
+
+        await Wait.UntilAsync(() => store.Replica.Archive!.Until > moments[^1].Time);
+        foreach ((DateTimeOffset time, HashResult hash) in moments)
+        {
+            LoomOptions copy = Options($"copy-{hash.Revision}");
+            await LoomBackup.RestoreAsync(Folder, copy, new() { Time = time, RevisionBump = 0 });
+            await using LoomStore restored = await LoomStore.OpenAsync(copy);
+            Assert.That(await restored.Maintenance.ComputeHashAsync(), Is.EqualTo(hash));
+        }
+
+        await store.DisposeAsync();
+        Assert.That(
+            Directory.GetFiles(Folder).Select(file => File.ReadAllBytes(file).AsSpan().IndexOf(Secret)),
+            Has.All.EqualTo(-1)
+        );
+    }
+
+    [Test]
+    public async Task A_piece_that_is_missing_or_wrong_is_refused_and_the_advised_time_is_restored(
+        [Values("missing", "flipped", "cut", "renamed", "of another history")] string fault
+    )
+    {
+        ArchiveFile[] pieces = await WriteAndCloseAsync();
+        string path = PathOf(pieces[^2]);
+        byte[] bytes = await File.ReadAllBytesAsync(path);
+        switch (fault)
+        {
+            case "missing":
+                File.Delete(path);
+                break;
+            case "flipped":
+                bytes[100] ^= 1;
+                await File.WriteAllBytesAsync(path, bytes);
+                break;
+            case "cut":
+                await File.WriteAllBytesAsync(path, bytes[..^30]);
+                break;
+            case "renamed":
+                File.Copy(PathOf(pieces[^3]), path, overwrite: true);
+                break;
+            default:
+                await RewriteAsync(pieces[^2], batch => batch with { Previous = batch.Previous with { Leader = 1 } });
+                break;
+        }
+
+        LoomException? refusal = await Assert.ThrowsAsync<LoomException>(() =>
+            LoomBackup.RestoreAsync(Folder, Options("restored"))
+        );
+        Assert.That(refusal, ErrorCode.Is(LoomErrorCode.Corruption));
+        LoomOptions advised = Options("restored");
+        advised.RestoreAt = Regex.Match(refusal!.Message, @"until (\S+Z)").Groups[1].Value;
+        Assert.That((await LoomBackup.RestoreAsync(Folder, advised)).Backup.KeyCount, Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task A_wrong_hash_is_refused_unless_a_later_one_proves_the_state()
+    {
+        ArchiveFile[] pieces = await WriteAndCloseAsync();
+        await RewriteAsync(pieces[^2], batch => batch with { Hash = 1 });
+        Assert.That((await LoomBackup.TestRestoreAsync(Folder, Keys)).KeyCount, Is.EqualTo(5));
+
+        await RewriteAsync(pieces[^1], batch => batch with { Hash = 1 });
+        await Assert.ThatAsync(
+            () => LoomBackup.TestRestoreAsync(Folder, Keys),
+            Throws.Exception.Message.Contains("give another state")
+        );
+    }
+
+    [Test]
+    public async Task What_the_archive_does_not_have_is_refused()
+    {
+        ArchiveFile[] pieces = await WriteAndCloseAsync();
+        (LoomRestoreOptions Wish, string Error)[] cases =
+        [
+            (new() { Time = DateTimeOffset.UtcNow.AddSeconds(1) }, "does not reach"),
+            (new() { Time = DateTimeOffset.UtcNow.AddHours(-1) }, "does not reach"),
+            (new() { Revision = new Revision(7) }, "does not reach"),
+            (new() { ReplacesCluster = 0xC1 }, "and not to c1"),
+            (new() { ReplacesCluster = pieces[0].Cluster, RevisionBump = 0 }, "must raise the revision"),
+        ];
+
+        foreach ((LoomRestoreOptions wish, string error) in cases)
+        {
+            await Assert.ThatAsync(
+                () => LoomBackup.RestoreAsync(Folder, Options("restored"), wish),
+                Throws.Exception.Message.Contains(error)
+            );
+        }
+
+        Assert.That(
+            (await LoomBackup.RestoreAsync(Folder, Options("restored"), new() { Revision = new Revision(4) }))
+                .Backup
+                .KeyCount,
+            Is.EqualTo(3)
+        );
+    }
+
+    [Test]
+    public async Task A_time_that_wrong_clocks_have_passed_early_is_refused()
+    {
+        ArchiveFile[] pieces = await WriteAndCloseAsync();
+        await RewriteAsync(pieces[^2], batch =>
+            batch with
+            {
+                CompleteUntil = batch.CompleteUntil + (2 * TimeSpan.MillisecondsPerDay),
+            }
+        );
+
+        await Assert.ThatAsync(
+            () =>
+                LoomBackup.RestoreAsync(Folder, Options("restored"), new() { Time = DateTimeOffset.UtcNow.AddDays(1) }),
+            Throws.Exception.Message.Contains("more than once")
+        );
+    }
+
+    [Test]
+    public async Task A_rehearsal_with_the_settings_of_production_leaves_its_archive_alone()
+    {
+        await using LoomStore production = await LoomStore.OpenAsync(Options());
+        await production.PutAsync("a", "production");
+        await BackedUpAsync(production);
+        ulong id = production.Status.Raft.ClusterId;
+        LoomOptions rehearsal = Options("rehearsal");
+        rehearsal.ArchivePace = new();
+        rehearsal.RestoreFrom = Folder;
+        rehearsal.ReplacesCluster = $"{id:x}";
+        await Assert.ThatAsync(() => LoomStore.OpenAsync(rehearsal), Throws.Exception.Message.Contains("still runs"));
+
+        rehearsal.ReplacesCluster = "";
+        rehearsal.IgnoreBackupsOf = [$"{id:x}"];
+        await using (LoomStore copy = await LoomStore.OpenAsync(rehearsal))
+        {
+            await copy.PutAsync("a", "rehearsal");
+            await Wait.UntilAsync(() =>
+                copy.Replica.Archive!.Problem?.Contains("is a copy", StringComparison.Ordinal) == true
+            );
+        }
+
+        Assert.That(Archived().Select(file => file.Cluster), Has.All.EqualTo(id));
+        rehearsal.BackupDirectory = Path.Combine(Root, "own");
+        await using LoomStore moved = await LoomStore.OpenAsync(rehearsal);
+        await BackedUpAsync(moved);
+    }
+
+    /// <summary>The first try went back too far. The second must not follow the first one's history, nor repeat its revisions.</summary>
+    [Test]
+    public async Task A_second_restore_to_a_later_time_has_the_original_writes_and_new_revisions()
+    {
+        ArchiveFile[] pieces = await WriteAndCloseAsync();
+        await LoomBackup.RestoreAsync(
+            Folder,
+            Options("first"),
+            new() { Revision = new Revision(3), ReplacesCluster = pieces[0].Cluster }
+        );
+        LoomStatus first;
+        await using (LoomStore store = await LoomStore.OpenAsync(Options("first")))
+        {
+            await store.PutAsync("of the first try", 1);
+            await BackedUpAsync(store);
+            first = store.Status;
+        }
+
+        LoomRestoreReport report = await LoomBackup.RestoreAsync(
+            Folder,
+            Options("second"),
+            new()
+            {
+                Time = Archived().Where(file => file.Generation == 1).Max(file => file.Time),
+                ReplacesCluster = first.Raft.ClusterId,
+            }
+        );
+        await using LoomStore second = await LoomStore.OpenAsync(Options("second"));
+        await BackedUpAsync(second);
+
+        Assert.That(report.Backup.KeyCount, Is.EqualTo(5));
+        Assert.That(report.Revision.Number, Is.EqualTo(first.Revision.Number + LoomBackup.DefaultRevisionBump));
+        Assert.That(
+            second.Replica.Lineage!.Earlier.Select(one => one.Id),
+            Is.EqualTo(new[] { pieces[0].Cluster, first.Raft.ClusterId })
+        );
+
+        // The original comes back, and must not take the archive again.
+        await using LoomStore original = await LoomStore.OpenAsync(Options());
+        await Wait.UntilAsync(() => original.Replica.Archive!.Problem is not null);
+        Assert.That(
+            (await LoomBackup.TestRestoreAsync(Folder, Keys)).ClusterId,
+            Is.EqualTo(second.Status.Raft.ClusterId)
+        );
+    }
+
+    /// <summary>Writes five keys, the last four into a piece each, which no merge joins. Returns the pieces with entries.</summary>
+    private async Task<ArchiveFile[]> WriteAndCloseAsync()
+    {
+        LoomOptions options = Options();
+        options.ArchivePace = Fast with { UpkeepRounds = int.MaxValue };
+        await using (LoomStore store = await LoomStore.OpenAsync(options))
+        {
+            for (int i = 0; i < 5; i++)
+            {
+                await store.PutAsync($"k{i}", i);
+                await BackedUpAsync(store);
+                DateTimeOffset written = await BetweenWritesAsync();
+                await Wait.UntilAsync(() => store.Replica.Archive!.Until > written);
+            }
+        }
+
+        return [.. Archived().Where(file => file.Last > file.After)];
+    }
+
+    private async Task RewriteAsync(ArchiveFile piece, Func<ArchiveBatch, ArchiveBatch> change)
+    {
+        GuardedStorage storage = new(new BackupFolder(Folder));
+        List<ArchiveBatch> batches = await PieceFile.ReadAsync(
+            storage,
+            piece with
+            {
+                Bytes = new FileInfo(PathOf(piece)).Length,
+            },
+            Keys,
+            default
+        );
+        await new PieceFile(storage).WriteAsync(piece, batches.Select(change), Keys, default);
+    }
+}
