@@ -323,35 +323,35 @@ tests:
               summary: a uses more than 70 % of its file descriptors.
               description: Near the limit, the member refuses new clients. Raise LimitNOFILE=, or find the client that leaks connections.
 
-  - name: "LoomBackupFails: a failure that a good backup follows does not count"
+  - name: LoomBackupBehind
     interval: 1m
     input_series:
-      - {series: 'loom_backup_failures_total{job="loom", instance="a"}', values: 0x179 1x30}
-      - {series: 'loom_backup_last_success_timestamp_seconds{job="loom", instance="a"}', values: 60x199 12000x10}
+      - {series: 'loom_backup_unarchived_seconds{job="loom", instance="a"}', values: 1x9 40x9 1x5}
     alert_rule_test:
-      - {alertname: LoomBackupFails, eval_time: 179m, exp_alerts: []}
-      - alertname: LoomBackupFails
-        eval_time: 190m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: loom, instance: a}
-            exp_annotations:
-              summary: The scheduled backups of a fail.
-              description: Run loom events, which says why. The older backups stay.
-      - {alertname: LoomBackupFails, eval_time: 205m, exp_alerts: []}
-
-  - name: LoomBackupTooOld
-    interval: 4m
-    input_series:
-      - {series: 'loom_backup_last_success_timestamp_seconds{job="loom", instance="a"}', values: 60x430}
-    alert_rule_test:
-      - {alertname: LoomBackupTooOld, eval_time: 26h, exp_alerts: []}
-      - alertname: LoomBackupTooOld
-        eval_time: 28h
+      - {alertname: LoomBackupBehind, eval_time: 12m, exp_alerts: []}
+      - alertname: LoomBackupBehind
+        eval_time: 17m
         exp_alerts:
           - exp_labels: {severity: critical, job: loom, instance: a}
             exp_annotations:
-              summary: a has no good backup of the last 26 hours.
-              description: Run loom events, which says why. If the schedule is not daily, change the hours of this rule.
+              summary: New writes do not reach the archive of a.
+              description: Run loom doctor, which says why. The loss of all members would lose these writes.
+      - {alertname: LoomBackupBehind, eval_time: 23m, exp_alerts: []}
+
+  - name: LoomBackupDamaged
+    interval: 1m
+    input_series:
+      - {series: 'loom_backup_damaged{job="loom", instance="a"}', values: 0x9 1x9 0x5}
+    alert_rule_test:
+      - {alertname: LoomBackupDamaged, eval_time: 12m, exp_alerts: []}
+      - alertname: LoomBackupDamaged
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a}
+            exp_annotations:
+              summary: A file of the archive of a has vanished or is damaged.
+              description: Run loom doctor, which names it. Find out what changes files there.
+      - {alertname: LoomBackupDamaged, eval_time: 23m, exp_alerts: []}
 
   - name: LoomCertificateExpiring
     interval: 4m

@@ -181,22 +181,22 @@ groups:
           summary: The {{ $labels.use }} of {{ $labels.instance }} has expired.
           description: New connections fail, and a member that restarts cannot return. Replace the files.
 
-      # Only members with --backup-schedule have these two metrics.
-      - alert: LoomBackupFails
-        expr: increase(loom_backup_failures_total[2h]) > 0 and time() - loom_backup_last_success_timestamp_seconds > 7200
+      # Only members with a place for backups have these two metrics.
+      - alert: LoomBackupBehind
+        expr: loom_backup_unarchived_seconds > 30
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: New writes do not reach the archive of {{ $labels.instance }}.
+          description: Run loom doctor, which says why. The loss of all members would lose these writes.
+
+      - alert: LoomBackupDamaged
+        expr: loom_backup_damaged > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The scheduled backups of {{ $labels.instance }} fail.
-          description: Run loom events, which says why. The older backups stay.
-
-      - alert: LoomBackupTooOld
-        expr: time() - loom_backup_last_success_timestamp_seconds > 26 * 3600
-        for: 1h
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} has no good backup of the last 26 hours."
-          description: Run loom events, which says why. If the schedule is not daily, change the hours of this rule.
+          summary: A file of the archive of {{ $labels.instance }} has vanished or is damaged.
+          description: Run loom doctor, which names it. Find out what changes files there.
 
       - alert: LoomJobsDead
         expr: max by (job, queue) (loom_queue_jobs{state="dead"}) > 0

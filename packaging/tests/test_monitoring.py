@@ -60,7 +60,7 @@ class Monitoring(Case):
         clients, peers, secure = ports[::3], ports[1::3], ports[2::3]
         cluster = ",".join(f"m{n}@{place}=https://{peers[n]}" for n, place in enumerate(places))
         common = [node(), "serve", "--initial-cluster", cluster, "--quota-backend-bytes", "100000", "--autopilot-failover-delay", "0s"]
-        common += ["--backup-schedule", "1h", "--backup-dir", self.folder / "backups", "--peer-auto-tls", "--auto-tls"]
+        common += ["--backup-dir", self.folder / "backups", "--peer-auto-tls", "--auto-tls"]
         members = [
             self.start(*common, "--name", f"m{n}", "--data-dir", self.folder / f"m{n}", "--listen-client-urls", f"http://{client},https://{secure[n]}")
             for n, client in enumerate(clients)

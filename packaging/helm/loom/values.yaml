@@ -55,18 +55,20 @@ tls:
 rootPasswordSecret: ""
 
 backups:
-  # s3://BUCKET/PREFIX. The first member of each zone writes there. Empty: no backups.
+  # s3://BUCKET/PREFIX. One member at a time writes the archive there. Empty: no backups.
   url: ""
-  schedule: 6h
-  keep: 7
-  keepDays: 0
+  keepDays: 7
   # A Secret whose keys become variables, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
   credentialsSecret: ""
   # A Secret with the file of loom backup key under the key "backup.key". Empty: backups are not encrypted.
   keySecret: ""
 
-# s3://BUCKET/PREFIX/NAME. Members with empty volumes restore this backup when they start. Clear it once they are ready.
+# The URL of an archive or a backup. Members with empty volumes restore it when they start. Clear it once they are ready.
 restoreFrom: ""
+# The id of the lost cluster that the restored one replaces. Empty: the restored cluster is a copy.
+replaces: ""
+# The time to restore, such as "2030-01-04T14:05:00Z". Empty: the newest state. A copy of an archive needs a time.
+restoreAt: ""
 # If a cluster restored from the same backup has served, give a larger number: 2000000000, then 3000000000.
 restoreBumpRevision: 1000000000
 

@@ -43,7 +43,7 @@ internal static class Checks
         "observer-stranded",
         "An observer has data, and no member feeds it",
         "Its members are down, or a cluster has their addresses that was not restored from the observer's. The observer serves old data in local reads. It may hold the newest copy, which a restart deletes.",
-        "Start the members. If all are lost, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
+        "Start the members. If all are lost, restore their archive. Without a recent one, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file with --replaces: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
     );
 
     public static readonly Check ObserverNewer = Add(

@@ -52,7 +52,7 @@ setup_lost() {
         -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$AWS_ENDPOINT_URL/backups"
 
     loom backup key backup.key
-    local name flags=(--backup-schedule 6h --backup-url s3://backups/prod --backup-key-file backup.key)
+    local name flags=(--backup-url s3://backups/prod --backup-key-file backup.key)
     for name in east1 west1 south1; do member $name "${flags[@]}"; done
     spawn observer loom serve --observer --seeds http://10.0.1.1:2380,http://10.0.2.1:2380 --listen-client-urls http://10.0.2.9:2379
     ready 10.0.1.1 10.0.2.1 10.0.3.1 10.0.2.9
@@ -61,7 +61,7 @@ setup_lost() {
     eventually loom config set history 24h --endpoints 10.0.1.1:2379
     etcdctl --endpoints 10.0.1.1:2379 user add ann:secret
     eventually loom put greeting hello --endpoints 10.0.1.1:2379
-    eventually says -k1- loom backup list s3://backups/prod
+    eventually loom backup test s3://backups/prod --backup-key-file backup.key
 
     for name in east1 west1 south1; do stop $name; rm -r "$_root/data/$name"; done
     for name in east1 west1 south1; do member $name "${flags[@]}"; done

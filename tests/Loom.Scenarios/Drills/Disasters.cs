@@ -30,10 +30,7 @@ internal sealed class Disasters(Site site, int seed)
         await site.Clients.StartAsync(random.Next(2) == 0 ? 300 : 10_000);
         await site.Clients.UntilWritesAsync(20);
         await Wait.UntilAsync(() =>
-            Directory.Exists(site.Backups)
-            && Directory
-                .GetFiles(site.Backups, "*.backup")
-                .Any(file => !file.Contains("-k0-", StringComparison.Ordinal))
+            Directory.Exists(site.Backups) && Directory.GetFiles(site.Backups, "*.base").Length > 0
         );
         held = await RevisionOfAllAsync(holders);
     }
@@ -130,8 +127,16 @@ internal sealed class Disasters(Site site, int seed)
         int count = victims.Length;
         holders = [.. holders.Except(victims)];
 
-        // With all disks lost, the observer has the newest copy.
         long observed = await ObserverRevisionAsync();
+        if (count == 3)
+        {
+            // ProductionDrillTests measures how far the archive is behind.
+            await Wait.UntilAsync(
+                () => LoomBackup.TestRestoreAsync(site.Backups),
+                report => report.Revision.Number >= observed
+            );
+        }
+
         long kept = count == 3 ? observed : await RevisionOfAllAsync(holders);
         Array.ForEach(victims, victim => victim.Kill());
         if (keepsFirstAs is not null)

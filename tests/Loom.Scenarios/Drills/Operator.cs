@@ -215,22 +215,10 @@ internal sealed partial class Operator(Site site)
 
     private async Task RestoreAsync(Finding finding)
     {
-        string backup = Path.Combine(cluster.Root, "observer.backup");
-        if (Names(finding, "loom backup save"))
-        {
-            await RequireAsync("backup", "save", backup, "--endpoints", site.ObserverUrl);
-        }
-        else
-        {
-            using JsonDocument tested = JsonDocument.Parse(
-                (await RequireAsync("backup", "test", site.Backups, "-o", "json")).Output
-            );
-            backup = tested.RootElement.GetProperty("file").GetString()!;
-        }
-
+        string flags = Regex.Match(finding.Seen, @"--restore-from \S+ --replaces \w+").Value;
         await StopAllAsync();
-        site.Note($"starts all members with --restore-from {backup}");
-        cluster.Members.ToList().ForEach(member => cluster.Start(member, "--restore-from", backup));
+        site.Note($"starts all members with {flags}");
+        cluster.Members.ToList().ForEach(member => cluster.Start(member, flags.Split(' ')));
         await cluster.WaitUntilReadyAsync();
     }
 

@@ -6,7 +6,7 @@ using Loom.TestSupport;
 
 namespace Loom.Scenarios.Drills;
 
-/// <summary>What a drill strikes: three members with scheduled backups, an observer, and clients.</summary>
+/// <summary>What a drill strikes: three members with continuous backups, an observer, and clients.</summary>
 internal sealed class Site : IAsyncDisposable
 {
     private readonly ConcurrentQueue<string> journal = [];
@@ -15,7 +15,7 @@ internal sealed class Site : IAsyncDisposable
     /// <param name="isSick">The members run below disks and behind links that can be made sick.</param>
     public Site(bool isSick)
     {
-        string[] flags = ["--snapshot-count", "2000", "--backup-schedule", "10s", "--backup-dir", Backups];
+        string[] flags = ["--snapshot-count", "2000", "--backup-dir", Backups];
         Cluster.Members.ToList().ForEach(member => member.Options = flags);
         if (isSick)
         {

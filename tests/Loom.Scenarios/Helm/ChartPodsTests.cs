@@ -97,21 +97,15 @@ public sealed class ChartPodsTests
         string endpoint = await s3.StartBesideAsync(pods.Network, PodRunner.Gateway);
         pods.Secrets["s3"] = new(S3Server.Credentials) { ["AWS_ENDPOINT_URL"] = endpoint };
         pods.Secrets["key"] = new() { ["backup.key"] = NewBackupKey() };
-        string[] values =
-        [
-            "backups.url=s3://backups/prod",
-            "backups.credentialsSecret=s3",
-            "backups.keySecret=key",
-            "backups.schedule=2s",
-            "backups.keep=1000",
-        ];
+        string[] values = ["backups.url=s3://backups/prod", "backups.credentialsSecret=s3", "backups.keySecret=key"];
         await ScaleAsync(2, values);
         await pods.ExecAsync(First, ["put", "kept", "yes"]);
 
         // The first revision is that of the empty store.
-        Regex filled = new(@"s3://\S+-r([2-9]|\d\d+)\.backup");
-        string backup = filled
+        Regex filled = new(@"Z\t([0-9a-f]+)\t([2-9]|\d\d+)\t");
+        string lost = filled
             .Match(await pods.ExecAsync(First, ["backup", "list", "s3://backups/prod"], filled.IsMatch))
+            .Groups[1]
             .Value;
         pods.Members.ToList().ForEach(pods.LoseVolume);
         pods.Members.ToList().ForEach(pods.Start);
@@ -119,14 +113,20 @@ public sealed class ChartPodsTests
         Assert.That(pods.Passes(First, "readinessProbe"), Is.False);
 
         await pods.ApplyAsync(
-            Chart.Render([.. values, "membersPerZone=2", $"restoreFrom={backup}", "restoreBumpRevision=2000000000"])
+            Chart.Render([
+                .. values,
+                "membersPerZone=2",
+                "restoreFrom=s3://backups/prod",
+                $"replaces={lost}",
+                "restoreBumpRevision=2000000000",
+            ])
         );
         pods.Members.ToList().ForEach(pod => pod.Kill());
         pods.Members.ToList().ForEach(pods.Start);
         await SettleAsync();
         await AllHaveTheKeyAsync();
         await pods.ExecAsync(First, ["backup", "list", "s3://backups/prod"], text =>
-            text.Contains("-r200000000", StringComparison.Ordinal)
+            text.Contains("\t200000000", StringComparison.Ordinal)
         );
 
         // The value is still set.

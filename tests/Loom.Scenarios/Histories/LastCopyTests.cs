@@ -53,7 +53,12 @@ public sealed class LastCopyTests
         string backup = Path.Combine(old.Root, "a.backup");
         await RunAsync(old.Members[0], "put", "a", "1");
         await RunAsync(old.Members[0], "backup", "save", backup);
-        await next.StartAsync("--restore-from", backup);
+        await next.StartAsync(
+            "--restore-from",
+            backup,
+            "--replaces",
+            $"{(await LoomBackup.VerifyAsync(backup)).ClusterId:x}"
+        );
         await RunAsync(next.Members[0], "put", "a", "2");
 
         await Wait.UntilAsync(async () =>

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 
@@ -96,6 +97,21 @@ internal sealed class Site(ProcessCluster cluster) : IAsyncDisposable
     /// <summary>A new cluster with another token takes the addresses. The old directories stay.</summary>
     public void Restore(string backup, params string[] flags)
     {
+        // Without flags, the new cluster replaces that of the backup.
+        if (flags.Length == 0)
+        {
+            flags =
+            [
+                "--replaces",
+                Regex
+                    .Match(
+                        Cli("backup", "restore", backup, "--data-dir", backup + ".none", "--dry-run"),
+                        "(?<=--replaces )[0-9a-f]+"
+                    )
+                    .Value,
+            ];
+        }
+
         NewDirectories($"token-{++clusters}");
         foreach (MemberProcess member in cluster.Members)
         {

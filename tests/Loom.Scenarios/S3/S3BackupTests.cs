@@ -45,16 +45,15 @@ public sealed class S3BackupTests
     }
 
     [Test]
-    public async Task A_member_is_restored_from_its_scheduled_backup_of_several_pieces()
+    public async Task A_member_is_restored_from_its_archive_with_a_base_of_several_parts()
     {
         using ProcessCluster old = await StartAsync([]);
         MemberProcess member = old.Members[0];
         long revision = await FillAsync(member, megabytes: 34);
         uint hash = HashOf(member, revision);
-        await RestartAsync(old, [.. Schedule(Url("restore"), "1h"), "--backup-key-file", KeyFile]);
-        await member.WaitUntilSaysAsync("has passed its test restore");
-        string name = (await s3.NamesAsync("restore")).Single();
-        string url = Url("restore/" + name);
+        await RestartAsync(old, [.. Archive(Url("restore")), "--backup-key-file", KeyFile]);
+        await member.WaitUntilSaysAsync("is written and verified");
+        string url = Url("restore/");
         member.Kill();
 
         Assert.That(
@@ -63,12 +62,12 @@ public sealed class S3BackupTests
         );
         Assert.That(
             await RunAsync(0, "backup", "test", Url("restore"), "--backup-key-file", KeyFile),
-            Does.Contain(name)
+            Does.Contain($"revision {revision},")
         );
         Assert.That(await RunAsync(1, "backup", "test", url), Does.Contain("is encrypted with the key"));
         Assert.That(
             await RunAsync(1, "backup", "restore", Url("restore/none"), "--data-dir", root + "/none"),
-            Does.Contain("no such object")
+            Does.Contain("holds no archive")
         );
 
         using ProcessCluster restored = new([member.Name]);
@@ -89,63 +88,61 @@ public sealed class S3BackupTests
     }
 
     [Test]
-    public async Task Retention_deletes_no_object_or_upload_of_another_member_cluster_or_program()
+    public async Task Retention_deletes_no_object_or_upload_of_another_cluster_or_program()
     {
-        using ProcessCluster cluster = await StartAsync(Schedule(Url("keep"), "1h"));
-        await FillAsync(cluster.Members[0], megabytes: 1);
-        await cluster.Members[0].WaitUntilSaysAsync("has passed its test restore");
-        string first = (await s3.NamesAsync("keep")).Single();
-        BackupName old = BackupName.Parse(first)! with { Revision = 0 };
-        string[] copies =
-        [
-            $"{old with { Member = "other" }}",
-            $"{old with { Member = "other" }}.part",
-            $"{old with { Cluster = 1 }}",
-            $"{old}.keep",
-            $"below/{old}",
-        ];
-        foreach (string copy in copies)
-        {
-            await s3.Client.CopyObjectAsync(S3Server.Bucket, "keep/" + first, S3Server.Bucket, "keep/" + copy);
-        }
-
-        await s3.Client.CopyObjectAsync(S3Server.Bucket, "keep/" + first, S3Server.Bucket, $"keep{old}");
-        await s3.PutAsync($"keep/{old}", "it has the name, and is no backup");
-        await s3.PutAsync($"keep/{old}.part", "of a backup that was killed in its test");
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                DataDirectory = Path.Combine(root, "keep"),
+                BackupStorage = new LoomS3Storage("s3://backups/keep", s3.Client),
+                BackupKeepDays = 3,
+                ArchivePace = new()
+                {
+                    Round = TimeSpan.FromMilliseconds(100),
+                    UpkeepRounds = 8,
+                    DaySeconds = 1,
+                },
+            }
+        );
+        await store.PutAsync("a", "1");
+        await Wait.UntilAsync(() => store.Replica.Archive!.From is not null);
+        ArchiveFile first = (await s3.NamesAsync("keep"))
+            .Select(name => ArchiveFile.Parse(name))
+            .First(file => file is { IsBase: true })!;
+        string stranger = (first with { Cluster = 1, Generation = 0 }).Name;
+        string[] others = [stranger, $"{first.Name}.keep", $"below/{first.Name}"];
+        await Task.WhenAll(others.Select(name => s3.PutAsync("keep/" + name, "not ours")));
         string foreign = (
-            await s3.Client.InitiateMultipartUploadAsync(S3Server.Bucket, $"keep/{old with { Cluster = 1 }}.part")
+            await s3.Client.InitiateMultipartUploadAsync(S3Server.Bucket, $"keep/{stranger}.part")
         ).UploadId;
-        string[] others = [.. copies, $"{old}"];
 
-        await RestartAsync(cluster, [.. Schedule(Url("keep"), "1s"), "--backup-keep", "2"]);
-        await Wait.UntilAsync(() => Regex.Count(cluster.Members[0].Error, "Retention deleted") >= 2, cluster.Outputs);
-        await Wait.UntilAsync(
-            () => s3.NamesAsync("keep"),
-            names =>
-                names.Except(others).ToArray() is { Length: 2 } own
-                && own.All(name => BackupName.Parse(name)?.Revision > 0),
-            names => string.Join('\n', names)
+        string[] left = await Wait.UntilAsync(
+            async () =>
+            {
+                await store.PutAsync("a", "2");
+                return await s3.NamesAsync("keep");
+            },
+            names => !names.Contains(first.Name),
+            _ => $"{store.Replica.Archive}"
         );
 
-        Assert.That(await s3.NamesAsync("keep"), Is.SupersetOf(others).And.No.Member(first));
+        Assert.That(left, Is.SupersetOf(others));
         Assert.That((await s3.UploadsAsync("keep")).Select(upload => upload.UploadId), Has.Member(foreign));
-        Assert.That((await s3.Client.GetObjectMetadataAsync(S3Server.Bucket, $"keep{old}")).ContentLength, Is.Positive);
+        await store.DisposeAsync();
+        await RunAsync(0, "backup", "test", Url("keep"));
     }
 
     [Test]
     public async Task An_upload_that_is_cut_off_is_no_backup_and_its_pieces_are_removed()
     {
         using Relay relay = new(s3.Endpoint);
-        using ProcessCluster cluster = await StartAsync(Schedule(Url("cut"), "1h"));
+        using ProcessCluster cluster = await StartAsync([]);
         MemberProcess member = cluster.Members[0];
-        await FillAsync(member, megabytes: 1);
-        await member.WaitUntilSaysAsync("has passed its test restore");
-        string[] before = await s3.NamesAsync("cut");
         long revision = await FillAsync(member, megabytes: 26);
 
         // The first piece arrives whole, and the second does not.
         relay.FreezeAfter(20 << 20);
-        await RestartAsync(cluster, [.. Schedule(Url("cut", relay.Endpoint), "1s"), "--backup-keep", "1"]);
+        await RestartAsync(cluster, [.. Archive(Url("cut", relay.Endpoint))]);
         await Wait.UntilAsync(() => relay.IsFrozen, cluster.Outputs);
         member.Kill();
 
@@ -154,16 +151,13 @@ public sealed class S3BackupTests
             (await s3.Client.ListPartsAsync(S3Server.Bucket, cut.Key, cut.UploadId)).Parts,
             Has.Count.EqualTo(1)
         );
-        Assert.That(await s3.NamesAsync("cut"), Is.EqualTo(before));
-        Assert.That(await RunAsync(0, "backup", "test", Url("cut")), Does.Contain(before.Single()));
+        Assert.That(await s3.NamesAsync("cut"), Has.None.EndWith(".base"));
+        Assert.That(await RunAsync(1, "backup", "test", Url("cut")), Does.Contain("no base"));
 
-        await RestartAsync(cluster, [.. Schedule(Url("cut"), "1s"), "--backup-keep", "1"]);
-        await member.WaitUntilSaysAsync("has passed its test restore");
+        await RestartAsync(cluster, [.. Archive(Url("cut"))]);
+        await member.WaitUntilSaysAsync("is written and verified");
         Assert.That((await s3.UploadsAsync("cut")).Select(upload => upload.UploadId), Has.No.Member(cut.UploadId));
-        Assert.That(
-            await s3.NamesAsync("cut"),
-            Has.Some.EndWith($"-r{revision}.backup").And.No.Member(before.Single())
-        );
+        Assert.That(await RunAsync(0, "backup", "test", Url("cut")), Does.Contain($"revision {revision},"));
     }
 
     [Test]
@@ -172,8 +166,9 @@ public sealed class S3BackupTests
         using Relay relay = new(s3.Endpoint);
         relay.Freeze();
         using ProcessCluster cluster = await StartAsync([]);
-        await RestartAsync(cluster, Schedule(Url("hang", relay.Endpoint) + "&timeout=3s", "1s"));
+        await RestartAsync(cluster, Archive(Url("hang", relay.Endpoint) + "&timeout=3s"));
         MemberProcess member = cluster.Members[0];
+        await FillAsync(member, megabytes: 1);
         string[] call = ["--endpoints", member.ClientUrl, "--timeout", "1m"];
         await cluster.UntilAsync(async () =>
             Regex.IsMatch(
@@ -193,7 +188,7 @@ public sealed class S3BackupTests
         );
 
         relay.Thaw();
-        await member.WaitUntilSaysAsync("has passed its test restore");
+        await member.WaitUntilSaysAsync("is written and verified");
         Assert.That(member.Error, Does.Not.Contain(S3Server.Secret).And.Not.Contain(S3Server.KeyId));
     }
 
@@ -231,19 +226,13 @@ public sealed class S3BackupTests
     public async Task An_application_uses_its_own_client_and_a_bad_backup_leaves_nothing_behind()
     {
         LoomS3Storage storage = new("s3://backups/embedded", s3.Client);
-        LoomOptions options = new()
-        {
-            DataDirectory = Path.Combine(root, "embedded"),
-            BackupSchedule = "1h",
-            BackupStorage = storage,
-        };
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "embedded"), BackupStorage = storage };
         await using LoomStore store = await LoomStore.OpenAsync(options);
         await store.PutAsync("a", "1");
-        await Wait.UntilAsync(
-            () => s3.NamesAsync("embedded"),
-            names => names is [var one] && BackupName.Parse(one) is not null
-        );
-        string scheduled = (await LoomBackup.ListAsync(storage)).Single().Name;
+        await Wait.UntilAsync(() => store.Replica.Archive!.From is not null);
+        await store.DisposeAsync();
+        string[] before = await s3.NamesAsync("embedded");
+        string archive = (await LoomBackup.ListAsync(storage)).Single().Name;
 
         // The first fails its check. The source of the second breaks off behind its first piece.
         await Assert.ThrowsAsync<LoomException>(() =>
@@ -256,14 +245,14 @@ public sealed class S3BackupTests
         await pipe.Writer.CompleteAsync(new IOException("the source broke off"));
         await Assert.ThrowsAsync<IOException>(() => saving);
 
-        Assert.That(await s3.NamesAsync("embedded"), Is.EqualTo(new[] { scheduled }));
+        Assert.That(await s3.NamesAsync("embedded"), Is.EqualTo(before));
         Assert.That(await s3.UploadsAsync("embedded"), Is.Empty);
         LoomRestoreReport restored = await LoomBackup.RestoreAsync(
             storage,
-            scheduled,
+            archive,
             new LoomOptions { DataDirectory = Path.Combine(root, "again") }
         );
-        Assert.That(restored.Backup.Hash, Is.EqualTo((await LoomBackup.TestRestoreAsync(storage, scheduled)).Hash));
+        Assert.That(restored.Backup.Hash, Is.EqualTo((await LoomBackup.TestRestoreAsync(storage, archive)).Hash));
 
         (options.DataDirectory, options.RestoreFrom) = (Path.Combine(root, "third"), restored.Backup.Path);
         await using LoomStore third = await LoomStore.OpenAsync(options);
@@ -415,8 +404,7 @@ public sealed class S3BackupTests
         return request;
     }
 
-    private static string[] Schedule(string url, string interval) =>
-        ["--backup-url", url, "--backup-schedule", interval];
+    private static string[] Archive(string url) => ["--backup-url", url];
 
     private static async Task<ProcessCluster> StartAsync(string[] flags)
     {

@@ -23,7 +23,7 @@ internal sealed class SilentFaultsTests
         Directory.Move(Path.GetDirectoryName(share)!, Path.Combine(cluster.Root, "unmounted"));
 
         // The first run of the doctor after the failure must find it.
-        await cluster["east"].WaitUntilSaysAsync("The older backups stay");
+        await cluster["east"].WaitUntilSaysAsync("The member keeps serving");
         CommandRun doctor = await CommandRun.OfAsync(
             "doctor",
             "--wait",

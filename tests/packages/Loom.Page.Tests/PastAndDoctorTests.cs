@@ -60,7 +60,7 @@ internal sealed class PastAndDoctorTests : BrowserTest
         await LogInAsync("root");
         await Expect(Rows("Findings", "certificate-expiring")).ToContainTextAsync("The peer certificate of east1");
         await Expect(Rows("Findings", "backup-fails")).ToContainTextAsync("loom backup save FILE");
-        await Expect(Rows("Backups", "east1tested")).ToContainTextAsync(new Regex(@"\d (s|min)24hno.*backups"));
+        await Expect(Rows("Backups", "east1archived")).ToContainTextAsync(new Regex(@"\d m?seast1no.*backups"));
         await Expect(Rows("Backups", "west2failing")).ToBeVisibleAsync();
         await Expect(Rows("Certificates", "east1peer certificaterenew it")).ToContainTextAsync("10 dCN=east1");
         await Expect(Rows("Certificates", "west2peer certificatevalid")).ToBeVisibleAsync();

@@ -20,13 +20,17 @@ data:
     {{- if $.Values.backups.url }}
     {{- /* Each member may get a vote. So each knows the place, and forms no empty cluster beside old backups. */}}
     backup-url: {{ quote $.Values.backups.url }}
-    backup-schedule: {{ ternary $.Values.backups.schedule "off" (eq $i 0) | quote }}
-    backup-keep: {{ int $.Values.backups.keep }}
     backup-keep-days: {{ int $.Values.backups.keepDays }}
     {{- end }}
     {{- with $.Values.restoreFrom }}
     restore-from: {{ quote . }}
     restore-bump-revision: {{ int64 $.Values.restoreBumpRevision }}
+    {{- with $.Values.restoreAt }}
+    restore-at: {{ quote . }}
+    {{- end }}
+    {{- with $.Values.replaces }}
+    replaces: {{ quote . }}
+    {{- end }}
     {{- end }}
     {{- if and $.Values.backups.keySecret (or $.Values.backups.url $.Values.restoreFrom) }}
     backup-key-file: /run/loom/backup/backup.key

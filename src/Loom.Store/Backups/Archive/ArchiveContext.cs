@@ -39,7 +39,6 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
         {
             Generation = generation,
             Cluster = Entries.Lineage.Cluster,
-            Revision = replica.Machine.Revision,
             Elapsed = Elapsed,
             Writer = node.Status.MemberId.Value,
         };

@@ -25,7 +25,7 @@ internal sealed partial record ArchiveFile
     /// <summary>The index of the last entry that the file includes.</summary>
     public long Last { get; init; }
 
-    /// <summary>The revision of a base. For a piece, it is a revision that none of its entries exceeds.</summary>
+    /// <summary>The revision of a base. For a piece, it is roughly that of its last entry, or else lower.</summary>
     public long Revision { get; init; }
 
     /// <summary>

@@ -78,6 +78,8 @@ internal sealed class ArchiveWriter(ArchiveContext context, long generation, His
     /// </summary>
     public async Task AppendAsync(Confirmation? confirmed, CancellationToken token)
     {
+        // The revision is read first, so that the entries up to the index include it.
+        long revision = context.Replica.Machine.Revision;
         long last = context.Entries.LastIndex;
         bool isDue =
             confirmed is not null && (LastPiece is null || Stopwatch.GetElapsedTime(writtenAt) >= context.Pace.Idle);
@@ -87,6 +89,7 @@ internal sealed class ArchiveWriter(ArchiveContext context, long generation, His
             ArchiveFile piece = context.NewFile(generation) with
             {
                 After = end.Index,
+                Revision = batches[^1].End.Index >= last ? revision : LastPiece?.Revision ?? 0,
                 Last = batches[^1].End.Index,
                 Date = batches[^1].CompleteUntil,
             };

@@ -7,11 +7,10 @@ using NUnit.Framework;
 
 namespace Loom.Scenarios;
 
-/// <summary>Scheduled, encrypted backups of real processes: killed, cut off, on a full disk, and restored.</summary>
+/// <summary>Continuous, encrypted backups of real processes: killed, on a full disk, and restored.</summary>
 [Category(Tier.Slow)]
-public sealed class ScheduledBackupTests
+public sealed class ContinuousBackupTests
 {
-    private const string LastSuccess = "loom_backup_last_success_timestamp_seconds";
     private const string Failures = "loom_backup_failures_total";
 
     private static readonly ByteString Secret = ByteString.CopyFromUtf8("a value that must not be seen. ");
@@ -23,7 +22,7 @@ public sealed class ScheduledBackupTests
 
     private string KeyFile => Path.Combine(root, "key");
 
-    private string[] Flags => ["--backup-schedule", "1s", "--backup-dir", Folder, "--backup-key-file", KeyFile];
+    private string[] Flags => ["--backup-dir", Folder, "--backup-key-file", KeyFile];
 
     [SetUp]
     public async Task CreateRootAsync()
@@ -36,58 +35,55 @@ public sealed class ScheduledBackupTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
-    public async Task A_cluster_is_restored_from_the_scheduled_backup_of_its_last_member()
+    public async Task A_cluster_is_restored_from_its_archive()
     {
         long revision;
         uint hash;
-        using (ProcessCluster old = await Clusters.NewThree(root, [.. Flags, "--backup-keep", "2"]).ServeAsync())
+        using (ProcessCluster old = await Clusters.NewThree(root, Flags).ServeAsync())
         {
             revision = await FillAsync(old, megabytes: 2);
             hash = HashOf(old.Members[0], revision);
-            await UntilAsync(old, () =>
-                old.Members.All(node => Files($"loom-{node.Name}-*-r{revision}.backup").Length >= 2)
-            );
-
-            // The last member has no quorum. Its first failure comes after any backup that had begun before.
-            old.Members[0].Kill();
-            old.Members[1].Kill();
-            MemberProcess alone = old.Members[2];
-            await AfterAFailureAsync(old, alone);
-            await AfterAFailureAsync(old, alone);
-            string[] before = Files("*");
-            await AfterAFailureAsync(old, alone);
-            Assert.That(Files("*"), Is.EqualTo(before));
-            Assert.That(Files($"loom-{alone.Name}-*"), Has.Length.EqualTo(2));
-            Assert.That(
-                await MetricAsync(alone, LastSuccess),
-                Is.EqualTo(TimeOf((await LoomBackup.ListAsync(Folder)).Last(file => file.MemberName == alone.Name)))
-            );
+            await ArchivedAsync(old, revision);
         }
 
-        string backup = (await LoomBackup.ListAsync(Folder)).Last(file => file.MemberName == "south").Path;
-        await RunAsync("backup", "test", backup, "--backup-key-file", KeyFile);
+        await RunAsync("backup", "test", Folder, "--backup-key-file", KeyFile);
         using ProcessCluster restored = Clusters.NewThree(Path.Combine(root, "new"));
-        string[] restore = ["backup", "restore", backup, $"--backup-key-file={KeyFile}", "--bump-revision=0"];
+        string[] restore =
+        [
+            "backup",
+            "restore",
+            Folder,
+            $"--rev={revision}",
+            $"--backup-key-file={KeyFile}",
+            "--bump-revision=0",
+        ];
         await Task.WhenAll(restored.Members.Select(member => RunAsync([.. restore, .. restored.FlagsOf(member)])));
         await restored.ServeAsync();
         Assert.That(restored.Members.Select(node => HashOf(node, revision)), Has.All.EqualTo(hash));
         Assert.That(await FillAsync(restored, megabytes: 1), Is.GreaterThan(revision));
-        Assert.That(await MetricAsync(restored.Members[0], Failures), Is.Null, "these members schedule no backups");
+        Assert.That(
+            await MetricAsync(restored.Members[0], Failures),
+            Is.Null,
+            "these members have no place for backups"
+        );
     }
 
     [Test]
     public async Task A_kill_in_the_middle_of_a_backup_leaves_no_plaintext_and_no_broken_backup()
     {
-        using ProcessCluster cluster = await Clusters.OneAsync([.. Flags, "--backup-keep", "2"]);
+        using ProcessCluster cluster = await Clusters.OneAsync(Flags);
         MemberProcess node = cluster.Members[0];
         long revision = await FillAsync(cluster, megabytes: 24);
-        await UntilAsync(cluster, () => Files($"*-r{revision}.backup").Length > 0);
+        await ArchivedAsync(cluster, revision);
 
         // The backup may end between the look and the kill. Then the next one is tried.
         for (int tries = 0; node.IsRunning; tries++)
         {
             Assert.That(tries, Is.LessThan(30), "no kill has hit a backup");
-            await UntilAsync(cluster, HasPart);
+            node.Kill();
+            Array.ForEach(Files("*.base"), File.Delete);
+            cluster.Start(node);
+            await UntilAsync(cluster, () => HasPart() || Files("*.base").Length > 0);
             node.Kill();
             if (!HasPart())
             {
@@ -95,25 +91,22 @@ public sealed class ScheduledBackupTests
             }
         }
 
-        string part = Files("*.part").Single();
+        string part = Files("*.base.part").Single();
         Assert.That(
             Files("*").Select(file => File.ReadAllBytes(file).AsSpan().IndexOf(Secret.Span)),
             Has.All.EqualTo(-1)
         );
-        Assert.That(Files("*.backup"), Is.Not.Empty);
-        foreach (string file in Files("*.backup"))
-        {
-            await LoomBackup.TestRestoreAsync(file, LoomBackupKeys.Load(KeyFile));
-        }
+        Assert.That(Files("*.base"), Is.Empty);
 
         cluster.Start(node);
         await cluster.WaitUntilServingAsync();
         revision = await FillAsync(cluster, megabytes: 1);
-        await UntilAsync(cluster, () => Files($"*-r{revision}.backup").Length > 0);
+        await ArchivedAsync(cluster, revision);
         Assert.That(File.Exists(part), Is.False);
+        await RunAsync("backup", "test", Folder, "--backup-key-file", KeyFile);
         Assert.That(await node.TerminateAsync(), Is.Zero);
 
-        bool HasPart() => Files("*.part").Any(file => new FileInfo(file) is { Exists: true, Length: > 1 << 20 });
+        bool HasPart() => Files("*.base.part").Any(file => new FileInfo(file) is { Exists: true, Length: > 1 << 20 });
     }
 
     /// <summary>The member does not look at free space here, so its writes really fail.</summary>
@@ -121,37 +114,27 @@ public sealed class ScheduledBackupTests
     public async Task A_full_disk_of_the_backups_harms_neither_the_member_nor_the_older_backups()
     {
         using SmallDisk disk = SmallDisk.Mount(Folder, 48);
-        using ProcessCluster cluster = await Clusters.OneAsync([
-            .. Flags,
-            "--backup-keep",
-            "1",
-            "--min-free-disk-bytes",
-            "0",
-        ]);
+        using ProcessCluster cluster = await Clusters.OneAsync([.. Flags, "--min-free-disk-bytes", "0"]);
         MemberProcess node = cluster.Members[0];
         await cluster.Members[0].Kv().PutAsync(new PutRequest { Key = Secret });
-        await UntilAsync(cluster, () => Files("*.backup").Length > 0);
+        await ArchivedAsync(cluster, 2);
 
-        // A backup that ran meanwhile may have freed some blocks, but fewer than the larger state needs.
         disk.Fill();
         long revision = await FillAsync(cluster, megabytes: 3);
         await AfterAFailureAsync(cluster, node);
-        string[] before = Files("*.backup");
-        await AfterAFailureAsync(cluster, node);
+        await cluster.UntilAsync(async () => await MetricAsync(node, "loom_backup_unarchived_seconds") > 3);
 
         Assert.That(node.Tail(), Does.Contain("No space left"));
-        Assert.That(Files("*.backup"), Is.EqualTo(before).And.Length.EqualTo(1));
         Assert.That(
-            (await LoomBackup.TestRestoreAsync(before[0], LoomBackupKeys.Load(KeyFile))).Revision.Number,
+            (await LoomBackup.TestRestoreAsync(Folder, LoomBackupKeys.Load(KeyFile))).Revision.Number,
             Is.LessThan(revision)
         );
 
         revision = await FillAsync(cluster, megabytes: 1);
         disk.Free();
-        await UntilAsync(cluster, () => Files($"*-r{revision}.backup").Length > 0 && !File.Exists(before[0]));
+        await ArchivedAsync(cluster, revision);
+        Assert.That(await LoomBackup.ListAsync(Folder), Has.Count.EqualTo(1), "the archive has no gap");
     }
-
-    private static double TimeOf(LoomBackupFile file) => file.Time.ToUnixTimeSeconds();
 
     private static uint HashOf(MemberProcess node, long revision) =>
         node.Maintenance().HashKV(new HashKVRequest { Revision = revision }).Hash;
@@ -201,6 +184,9 @@ public sealed class ScheduledBackupTests
         process.Start(NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, arguments)));
         Assert.That(await process.WaitForExitAsync(), Is.Zero, () => process.Tail(20));
     }
+
+    private Task ArchivedAsync(ProcessCluster cluster, long revision) =>
+        UntilAsync(cluster, () => Files("*.base").Length > 0 && Files($"*-r{revision}-*.log").Length > 0);
 
     private string[] Files(string pattern) =>
         Directory.Exists(Folder) ? [.. Directory.GetFiles(Folder, pattern).Order(StringComparer.Ordinal)] : [];
