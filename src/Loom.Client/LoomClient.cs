@@ -294,6 +294,7 @@ public sealed class LoomClient : ILoomStore
             ClusterTime = TimeSpan.FromMicroseconds(response.ClusterMicroseconds),
             Datacenter = calls.Core.Settings.Datacenter ?? "",
             HasQuorum = response.HasQuorum,
+            IsPausedAfterRestore = response.PausedAfterRestore,
         };
     }
 

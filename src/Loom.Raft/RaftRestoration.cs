@@ -127,7 +127,10 @@ internal sealed class RaftRestoration(
         {
             RequireEmpty(path);
             MemberId member = InitialConfiguration.IdOf(copy.ClusterToken, copy.Name);
-            RestoredFile restored = new(member, RandomId.Next() | 1, hash, variant, start, list);
+            RestoredFile restored = new(member, RandomId.Next() | 1, hash, variant, start, list)
+            {
+                Kind = isCopy ? KindOfCopy(from, copy.ClusterToken) : RestoreKind.NoCopy,
+            };
             restored.Write(Files, path, whole: false);
             MemberIdentity identity = new(
                 member,
@@ -201,6 +204,19 @@ internal sealed class RaftRestoration(
 
         start = new LogStart(at.Index, at.Term, clusterTime);
         return at with { Section = AppliedSection.Encode(applyHash, clusterTime, new SessionTable(), lineage) };
+    }
+
+    /// <summary>
+    /// Returns whether a copy with this token could be mistaken for its original. The tokens of clusters that the
+    /// original has replaced count too, because its observers may still have them.
+    /// </summary>
+    private static RestoreKind KindOfCopy(SnapshotManifest from, string token)
+    {
+        _ = AppliedSection.Decode(from.At.Section.Span, new SessionTable(), out Lineage original);
+        ulong hash = InitialConfiguration.TokenHash(token);
+        return original.TokenProof == LeaderNote.ProofOf(hash) || original.HadToken(hash)
+            ? RestoreKind.CopyWithSameToken
+            : RestoreKind.Copy;
     }
 
     /// <summary>

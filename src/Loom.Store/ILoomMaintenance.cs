@@ -77,6 +77,13 @@ public interface ILoomMaintenance
     Task<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Resumes the queues, schedules and subscriptions that a restore or a recovery has paused, on all servers. Those
+    /// that were paused by hand stay paused. First cancel the jobs that have run since the backup, or they run again.
+    /// </summary>
+    /// <returns>True if this call has ended the pause, and false if there was none.</returns>
+    Task<bool> ResumeAfterRestoreAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
     /// Opens a backup of everything that this member has applied, at one revision, while the member keeps serving. Pass
     /// the stream to <c>LoomBackup.SaveAsync</c>, which stores and verifies it.
     /// </summary>

@@ -192,7 +192,7 @@ public static partial class LoomBackup
     {
         MachineState state = backup.Header.State with
         {
-            Alarms = AlarmTable.Empty,
+            Alarms = AlarmTable.AfterRestore,
             Epoch = backup.Header.State.Epoch + 1,
         };
         if (bump < 0 || bump > MaxRevision - state.Revision)

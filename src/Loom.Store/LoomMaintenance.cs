@@ -105,6 +105,9 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
         CancellationToken cancellationToken = default
     ) => SetAlarmAsync(kind, member, isActive: false, cancellationToken);
 
+    public async Task<bool> ResumeAfterRestoreAsync(CancellationToken cancellationToken = default) =>
+        await DisarmAlarmAsync(Alarm.RestorePause, MemberId.None, cancellationToken).ConfigureAwait(false) is not null;
+
     public async Task<Alarm?> SetAlarmAsync(
         AlarmKind kind,
         MemberId member,

@@ -125,6 +125,7 @@ public sealed partial class LoomStore : ILoomReplica
             {
                 Revision = status.Revision,
                 Epoch = status.Epoch,
+                IsPausedAfterRestore = status.IsPausedAfterRestore,
                 ClusterTime = TimeSpan.FromTicks(Replica.LogTime / TimeSpan.NanosecondsPerTick),
                 MemberName = self?.Name,
                 Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",

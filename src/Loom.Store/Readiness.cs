@@ -68,6 +68,7 @@ internal static class Readiness
             { Failure: { } failure } => $"This member failed: {failure}",
             { Role: ReplicaRole.Forming or ReplicaRole.Stopped or ReplicaRole.Failed } => raft.Problem
                 ?? $"This member is {ReplicaRoleText.Of(raft.Role)}.",
+            { OtherCluster: { } other } => other,
             { NoQuorum: true } => WhyAlone(raft),
             _ => null,
         };

@@ -161,7 +161,7 @@ internal sealed class HostingTests
 
     private static HostApplicationBuilder NewBuilder(params (string Key, string? Value)[] settings)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Configuration.AddInMemoryCollection(settings.ToDictionary(one => "Loom:" + one.Key, one => one.Value));
         return builder;
     }

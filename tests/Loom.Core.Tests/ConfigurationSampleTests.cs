@@ -39,7 +39,7 @@ internal sealed class ConfigurationSampleTests
     {
         await using LoomTestStore test = new();
         await test.Store.PutAsync("config/Mail/BatchSize", "50");
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         const string directory = "/var/lib/loom";
 
         // sample: configuration-host

@@ -110,7 +110,9 @@ internal sealed class EmbeddingSampleTests
         CancellationToken ct = CancellationToken.None;
         try
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
 
             // sample: leader-service
             builder

@@ -228,7 +228,7 @@ internal sealed partial class JobKindTests
 
     private async Task<IHost> StartAsync(SuiteStore test, Action<LoomBuilder> add)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         add(builder.Services.AddLoom());
         builder.Services.AddSingleton(calls).UseSuiteStore(test);
         IHost host = builder.Build();

@@ -38,7 +38,7 @@ internal sealed class JobSampleTests
         victim.Kill();
         await test.AdvanceAsync(TimeSpan.FromMinutes(149));
 
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Configuration["Loom:DataDirectory"] = "unused";
         LoomBuilder loom = builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));
         loom.AddJobHandler<Exporter>("exports");
@@ -69,7 +69,7 @@ internal sealed class JobSampleTests
     public async Task A_host_runs_a_schedule_by_the_clock_of_a_test()
     {
         await using SuiteStore test = new();
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddLoom().AddJobHandler<Builder>().Services.UseSuiteStore(test);
         using IHost host = builder.Build();
         await host.StartAsync();
@@ -90,7 +90,7 @@ internal sealed class JobSampleTests
     {
         await using LoomTestCluster cluster = new();
         cluster.Cut("east");
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         LoomBuilder loom = builder.Services.AddLoom().AddJobSchedule("q", "s", "@daily", new Mail("ann"));
         Assert.That(() => loom.AddJobSchedule("q", "s", "often", new Mail("ann")), Throws.ArgumentException);
         builder.Services.UseLoomTestStore(cluster.StartProcess("east"));

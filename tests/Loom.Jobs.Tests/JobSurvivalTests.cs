@@ -84,7 +84,7 @@ internal sealed class JobSurvivalTests
     public async Task No_attempt_counts_once_the_host_stops([Values("wraps", "fails early", "hangs")] string way)
     {
         await using SuiteStore test = new();
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder
             .Services.AddLoom(_ => { })
             .AddJobHandler<Stubborn>("q", options => options.DrainTimeout = TimeSpan.Zero);

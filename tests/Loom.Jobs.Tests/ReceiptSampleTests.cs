@@ -96,7 +96,7 @@ internal sealed class ReceiptSampleTests
 
     private static async Task<IHost> StartAsync(SuiteStore test, MailService mail)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Configuration["Loom:DataDirectory"] = "unused";
         // sample: receipt-host
         LoomBuilder loom = builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));

@@ -35,6 +35,9 @@ internal sealed class WebMember : IAsyncDisposable
 
         // Far beyond the timeout of a test: a stop that waits for this fails.
         Builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(10));
+        Builder.Services.PostConfigureAll<LoomOptions>(options =>
+            options.SingleMember = options is { InitialCluster.Count: 0, Seeds.Count: 0 }
+        );
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("loom-web-").FullName;

@@ -56,6 +56,7 @@ internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? membe
             {
                 LibraryNode.Configure(options, args);
                 LoomSettings.Apply(options);
+                options.SingleMember = options is { InitialCluster.Count: 0, Seeds.Count: 0 };
             })
             .AddClientEndpoint();
         await using WebApplication app = builder.Build();

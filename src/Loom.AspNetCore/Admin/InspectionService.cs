@@ -54,6 +54,15 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         };
     }
 
+    public override async Task<ResumeResponse> Resume(ResumeRequest request, ServerCallContext context)
+    {
+        ILoomReplica store = await callers.RequireRootAsync(context);
+        return new ResumeResponse
+        {
+            Changed = await store.Maintenance.ResumeAfterRestoreAsync(context.CancellationToken),
+        };
+    }
+
     public override async Task<EraseTarget> Erase(EraseRequest request, ServerCallContext context)
     {
         ILoomReplica store = await callers.RequireRootAsync(context);

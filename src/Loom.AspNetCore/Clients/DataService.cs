@@ -37,6 +37,7 @@ internal sealed class DataService(
         HelloResponse hello = new()
         {
             ClusterId = raft.ClusterId,
+            CopyOf = store.Lineage()?.CopyOf ?? 0,
             Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
             Ready = health.Refusal is null,
             ElectionTimeoutMs = (uint)electionTimeout.TotalMilliseconds,
@@ -78,6 +79,7 @@ internal sealed class DataService(
             Epoch = info.Epoch,
             ClusterMicroseconds = info.ClusterTime.Ticks / TimeSpan.TicksPerMicrosecond,
             HasQuorum = info.HasQuorum,
+            PausedAfterRestore = info.IsPausedAfterRestore,
         };
     }
 

@@ -501,6 +501,20 @@ internal static class Checks
         "When the reason for the pause is gone, run: loom jobs resume QUEUE."
     );
 
+    public static readonly Check PausedAfterRestore = Add(
+        "paused-after-restore",
+        "Background work is paused after a restore",
+        "No job starts, no schedule fires and no subscription delivers, because work that was done since the backup would be repeated. New jobs are still taken in.",
+        "Cancel the jobs that must not run again: loom jobs list QUEUE shows them. Then run: loom resume. Leave a copy paused if its workers can reach the systems of production."
+    );
+
+    public static readonly Check ListedInOtherCluster = Add(
+        "listed-in-other-cluster",
+        "The listed members are in different clusters",
+        "A member was once started without its list, and has formed a cluster with its own data. It is not ready.",
+        "Keep all data directories. Save a backup of the cluster whose data counts, and restore it on all listed members. If the clusters are meant to be apart, correct the list."
+    );
+
     public static readonly Check SubscriptionBehind = Add(
         "subscription-behind",
         "A subscription is behind",

@@ -33,7 +33,8 @@ internal static class Diagnosis
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. cluster.Examined.SelectMany(SecurityRules.Of),
             .. facts.Queues.SelectMany(QueueRules.Of),
-            .. facts.Subscriptions.SelectMany(SubscriptionRules.Of),
+            .. IdentityRules.IsPaused(cluster) ? [] : facts.Subscriptions.SelectMany(SubscriptionRules.Of),
+            .. IdentityRules.Of(cluster, hasWork: facts.Queues.Count + facts.Subscriptions.Count > 0),
         ];
     }
 

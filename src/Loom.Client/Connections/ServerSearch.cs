@@ -35,6 +35,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     private readonly TimeSpan greetingTimeout =
         settings.IsForCommand && last is null ? settings.RequestTimeout : GreetingTimeout;
 
+    private readonly FoundCopies copies = new(settings.Endpoints);
     private ServerConnection? successor;
 
     /// <summary>
@@ -45,7 +46,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
 
     /// <summary>
     /// True if no server has served the client yet, so that the client may still move from the first cluster that it
-    /// has met to any other that is ready.
+    /// has met to any other that is ready, except to a restored copy.
     /// </summary>
     public bool IsUnbound { get; init; }
 
@@ -68,14 +69,28 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     /// </summary>
     public ServerConnection? TakeSuccessor() => Interlocked.Exchange(ref successor, null);
 
-    public void Dispose() => TakeSuccessor()?.Dispose();
+    public void Dispose()
+    {
+        TakeSuccessor()?.Dispose();
+        copies.Dispose();
+    }
 
     /// <summary>
     /// Returns a connection to the best server found, or null if none was found before the search ended or was
     /// cancelled. It never throws.
     /// </summary>
-    public Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token) =>
-        RaceAsync(urls, ResolveAsync, token);
+    public async Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token)
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(token, copies.Decided);
+        ServerConnection? found = await RaceAsync(urls, ResolveAsync, limit.Token).ConfigureAwait(false);
+        if (found is { Hello.ClusterId: not 0 } || copies.Take() is not { } copy)
+        {
+            return found;
+        }
+
+        found?.Dispose();
+        return copy;
+    }
 
     /// <summary>
     /// Pings all addresses at once, and returns a ready server of a cluster that succeeds the client's, as a restored
@@ -199,6 +214,16 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
                 return null;
             }
 
+            if (cluster == 0 && server.Hello.CopyOf != 0)
+            {
+                // The search goes on, because a server of any other cluster comes first.
+                copies.Add(server);
+                return Fail(
+                    url,
+                    $"is in a restored copy of the cluster {server.Hello.CopyOf:x}. To use the copy, list only its endpoints."
+                );
+            }
+
             if (Fits(server))
             {
                 return server;
@@ -242,7 +267,10 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             : exception.Message;
 
     private bool Succeeds(Protos.HelloResponse hello) =>
-        hello.Ready && cluster != 0 && hello.ClusterId != cluster && (hello.Continues || IsUnbound);
+        hello.Ready
+        && cluster != 0
+        && hello.ClusterId != cluster
+        && (hello.Continues || (IsUnbound && hello.CopyOf == 0));
 
     private bool Fits(ServerConnection server)
     {

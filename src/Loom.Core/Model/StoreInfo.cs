@@ -10,6 +10,12 @@ public sealed record StoreInfo
     public long Epoch { get; init; }
 
     /// <summary>
+    /// Whether all queues, schedules and subscriptions are paused, because the cluster was restored or recovered. They
+    /// could repeat work, so they wait for <c>loom resume</c> or <c>ILoomMaintenance.ResumeAfterRestoreAsync</c>.
+    /// </summary>
+    public bool IsPausedAfterRestore { get; init; }
+
+    /// <summary>
     /// The clock by which leases expire. It is neither a date nor the uptime: it stands still while the cluster has no
     /// leader, and runs a tenth slow so that no lease expires early.
     /// </summary>

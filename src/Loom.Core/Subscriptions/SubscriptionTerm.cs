@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Locks;
 
 namespace Loom.Store.Subscriptions;
 
@@ -29,6 +30,12 @@ internal sealed class SubscriptionTerm<
 
     public async Task RunAsync(CancellationToken ct)
     {
+        await RestorePause
+            .WaitAsync(map.Store, $"The subscription {process.Keys}", process.Log, ct)
+            .ConfigureAwait(false);
+
+        // An observer that is copying the data of yet another restore reports no pause.
+        lead.RenewedLease.History.ThrowIfEnded();
         await ledger.LoadAsync(ct).ConfigureAwait(false);
         try
         {

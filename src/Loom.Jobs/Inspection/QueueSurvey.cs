@@ -64,7 +64,9 @@ internal static class QueueSurvey
     public static async Task<QueueReport> OfAsync(ILoomLocalStore store, JobQueue queue, CancellationToken token)
     {
         JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
-        bool isIdle = status is { Waiting: > 0, Running: 0, IsPaused: false, RateLimit: null };
+        StoreInfo info = await store.GetInfoAsync(token).ConfigureAwait(false);
+        bool isIdle =
+            !info.IsPausedAfterRestore && status is { Waiting: > 0, Running: 0, IsPaused: false, RateLimit: null };
         UnservedJobs unserved = await UnservedJobs.ReadAsync(queue, status, token).ConfigureAwait(false);
         return new QueueReport
         {

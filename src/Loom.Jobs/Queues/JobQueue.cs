@@ -65,6 +65,10 @@ public sealed partial class JobQueue
 
     internal StoreHistory History => store?.History ?? StoreHistory.Endless;
 
+    /// <summary>Returns whether a restore has paused all queues of the store, whatever their own status says.</summary>
+    internal async Task<bool> IsPausedAfterRestoreAsync(CancellationToken token) =>
+        (await Store.GetInfoAsync(token).ConfigureAwait(false)).IsPausedAfterRestore;
+
     private SharedEntries Shared => LazyInitializer.EnsureInitialized(ref field, () => new(run));
 
     internal ILoomStore Store => store ?? throw new InvalidOperationException("This call needs a store.");

@@ -432,7 +432,7 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
-            self.Replaced = replaced;
+            cluster.Replaced = replaced;
         }
     }
 
@@ -536,6 +536,11 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
+            if (hello.Channel == ChannelKind.Inquiry)
+            {
+                news = false;
+                return new HelloResponse(HelloVerdict.Forming, "", self.ToInquirer(hello));
+            }
             if (tokens.Respond(hello) is { } aboutToken)
             {
                 news = false;
@@ -579,8 +584,9 @@ internal sealed class ClusterFormation : IPeerGate
     }
 
     /// <summary>
-    /// Notes what a hello reveals about other clusters. This happens before the peer is admitted or refused, because a
-    /// cluster that refuses this member exists all the same (rule N6).
+    /// Notes what a hello reveals about other clusters, whose members never get a channel. An empty directory notes any
+    /// cluster, because one that refuses it exists all the same (rule N6). A formed member stops only for a hello that
+    /// <see cref="ClusterMatch"/> accepts as evidence.
     /// </summary>
     private void NoteClusterOf(PeerHello theirs, bool isResponse)
     {
@@ -591,7 +597,7 @@ internal sealed class ClusterFormation : IPeerGate
             changed.Set();
             return;
         }
-        if (match.IsOfSuccessor(theirs))
+        if (match.IsOfSuccessor(theirs, isResponse))
         {
             Successor ??=
                 $"{theirs.Name} is in the cluster {theirs.ClusterId:x}, which was restored or recovered from {cluster.Id:x}";

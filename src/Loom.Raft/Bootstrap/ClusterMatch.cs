@@ -69,6 +69,7 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         cluster.IsFormed
         && (cluster.Self.Origin == 0 || cluster.Self.Origin == theirs.Origin)
         && theirs.ClusterId != cluster.Id
+        && !IsOfForeignCopy(theirs)
         && (theirs.TokenHash == cluster.TokenHash || cluster.HasDefaultToken)
         && !theirs.Leader.IsNone
         && theirs.Current?.Find(theirs.To) is { Incarnation: not 0 } called
@@ -83,8 +84,66 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     /// The claim must prove this cluster's token, so that a stranger who has only seen the cluster id cannot stop a
     /// member.
     /// </summary>
-    public bool IsOfSuccessor(PeerHello theirs) =>
-        cluster.IsFormed && theirs.Replaced.Contains(new(cluster.Id, LeaderNote.ProofOf(cluster.TokenHash)));
+    /// <remarks>
+    /// That proof is in every backup, so the hello itself must be accepted first. A response is, because this member
+    /// has dialled the address of one of its peers, and has checked the certificate there.
+    /// </remarks>
+    public bool IsOfSuccessor(PeerHello theirs, bool isResponse) =>
+        cluster.IsFormed
+        && (isResponse || AcceptsCallOfOtherCluster(theirs))
+        && theirs.Replaced.Contains(new(cluster.Id, LeaderNote.ProofOf(cluster.TokenHash)));
+
+    /// <summary>
+    /// Returns whether the peer is in a restored copy, and nothing shows that this member is meant to be in that copy
+    /// too: neither the same restore, nor a token that only the copy has (rule H5).
+    /// </summary>
+    public bool IsOfForeignCopy(PeerHello theirs) =>
+        RestoreOrigin.IsCopy(theirs.Origin)
+        && theirs.Origin != cluster.Self.Origin
+        && (
+            RestoreOrigin.KindOf(theirs.Origin) == RestoreKind.CopyWithSameToken
+            || theirs.TokenHash != cluster.TokenHash
+        );
+
+    /// <summary>
+    /// Refuses to let an empty directory into a copy that has its original's token, whichever of the two this member is.
+    /// The directory may be that of an emptied member of the original, unless an operator has added it to the copy.
+    /// </summary>
+    public Refusal? OfSameTokenCopy(PeerHello theirs)
+    {
+        if (cluster.IsFormed)
+        {
+            return theirs.Origin == 0
+                ? Refuse(cluster.Self.Origin, cluster.Current, theirs.Name, theirs.PeerUrls)
+                : null;
+        }
+        return cluster.Self.Origin == 0 && theirs.TokenHash == cluster.TokenHash && theirs.Current is { } copy
+            ? Refuse(theirs.Origin, copy, Name, cluster.OwnUrls)
+            : null;
+
+        Refusal? Refuse(ulong origin, Configuration members, string empty, IReadOnlyList<string> urls)
+        {
+            // A place with the listed id comes from the list of members, which may be the original's.
+            bool wasAdded =
+                UnclaimedMember.For(members, empty, urls) is { } place
+                && place.Id != InitialConfiguration.IdOf(cluster.Self.Token, empty);
+            return RestoreOrigin.KindOf(origin) == RestoreKind.CopyWithSameToken && !wasAdded
+                ? new Refusal(
+                    HelloVerdict.OriginDiffers,
+                    $"{empty} has met {RestoreOrigin.SameTokenAdvice}. If {empty} belongs to the copy, remove it there and add it again (loom member remove, loom member add)"
+                )
+                : null;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a caller from another cluster may be believed. It must mean this member's address, and have this
+    /// cluster's token or a member's name, against whose address the transport has checked its certificate.
+    /// </summary>
+    private bool AcceptsCallOfOtherCluster(PeerHello theirs) =>
+        theirs.Current?.Find(theirs.To) is { } called
+        && cluster.Current.Find(cluster.Self.Id)?.PeerUrls.Any(called.PeerUrls.Contains) == true
+        && (theirs.TokenHash == cluster.TokenHash || cluster.Current.Members.Any(m => m.Name == theirs.Name));
 
     /// <summary>
     /// Returns whether this data directory got into its cluster only by the list of members in its options, and that
@@ -133,7 +192,7 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         ulong origin = cluster.Self.Origin;
         if (theirs.Origin == origin || (formed && theirs.Origin == 0) || (theirs.ClusterId != 0 && origin == 0))
         {
-            return null;
+            return OfSameTokenCopy(theirs);
         }
         string difference =
             theirs.Origin == 0 ? $"{Name} was restored from a backup and {theirs.Name} was not"
@@ -149,20 +208,27 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     }
 
     /// <summary>
-    /// Returns the reason for refusing a member of another formed cluster. It has its own text for a member of a lost
-    /// cluster that returns after a new one was restored from what was left (rule S8).
+    /// Returns the reason for refusing a member of another formed cluster. It calls a cluster old only if the other one
+    /// was declared to replace it, because the advice is then to give up a directory (rule S8).
     /// </summary>
     private string OfOtherCluster(PeerHello theirs)
     {
-        (string? old, string? now) = (cluster.Self.Origin, theirs.Origin) switch
+        if (theirs.Replaced.Any(earlier => earlier.Id == cluster.Id))
         {
-            (not 0, 0) => (theirs.Name, Name),
-            (0, not 0) => (Name, theirs.Name),
-            _ => (null, null),
-        };
-        return old is null
-            ? $"{theirs.Name} belongs to cluster {theirs.ClusterId:x}, {Name} to another one; one of the two has a foreign data directory"
-            : $"{old} has the data of an old cluster, and {now} is in a new one that was restored or recovered since. Keep the old data directory, and start {old} with a new one";
+            return Replaced(Name, theirs.Name);
+        }
+        if (cluster.Replaced.Any(earlier => earlier.Id == theirs.ClusterId))
+        {
+            return Replaced(theirs.Name, Name);
+        }
+        string cause =
+            RestoreOrigin.IsCopy(theirs.Origin) || RestoreOrigin.IsCopy(cluster.Self.Origin)
+                ? "one of the two is a restored copy. Give the copy addresses and a list of members of its own"
+                : "one of the two has a foreign data directory";
+        return $"{theirs.Name} belongs to cluster {theirs.ClusterId:x}, {Name} to another one; {cause}";
+
+        static string Replaced(string old, string now) =>
+            $"{old} has the data of an old cluster, and {now} is in a new one that was restored or recovered since. Keep the old data directory, and start {old} with a new one";
     }
 
     private string ListsDiffer(PeerHello theirs)

@@ -22,6 +22,9 @@ internal sealed class ClusterView(MemberIdentity self, Configuration initial, In
 
     public bool IsFormed => Id != 0;
 
+    /// <summary>The earlier clusters that this one has replaced through a restore or a recovery.</summary>
+    public IReadOnlyList<EarlierCluster> Replaced { get; set; } = [];
+
     /// <summary>The hash of the cluster token, which keeps clusters apart before they have an id.</summary>
     public ulong TokenHash { get; } = InitialConfiguration.TokenHash(self.Token);
 

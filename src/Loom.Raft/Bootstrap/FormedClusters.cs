@@ -67,6 +67,7 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     public string? Obstacle =>
         Strongest() switch
         {
+            [{ Refusal: { } reason }, ..] => reason,
             [{ Claim: Claim.Foreign } first, ..] =>
                 $"{first.Name} of the cluster {first.Cluster:x} calls {cluster.Self.Name}, but the list or the token of {cluster.Self.Name} is not that cluster's. "
                     + $"To join that cluster, start {cluster.Self.Name} with its members and its token. To form a new one, give all new members a new --initial-cluster-token (LoomOptions.ClusterToken)",
@@ -91,9 +92,13 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     {
         if (theirs.ClusterId == 0)
         {
-            // The operator has emptied that peer's directory too, so its old cluster no longer counts.
+            // The operator has emptied that peer's directory too, so its old cluster no longer counts. A member of
+            // a copy merely has the same name.
             _ = witnesses.RemoveAll(witness =>
-                !theirs.Seeking && witness.Name == theirs.Name && witness.Incarnation != theirs.Incarnation
+                !theirs.Seeking
+                && !match.IsOfForeignCopy(theirs)
+                && witness.Name == theirs.Name
+                && witness.Incarnation != theirs.Incarnation
             );
             return;
         }
@@ -101,7 +106,13 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
         {
             return;
         }
-        Witness heard = new(theirs.ClusterId, theirs.Name, theirs.Incarnation, claim);
+        Witness heard = new(
+            theirs.ClusterId,
+            theirs.Name,
+            theirs.Incarnation,
+            claim,
+            match.OfSameTokenCopy(theirs)?.Reason
+        );
         if (witnesses.Count < MaxWitnesses && !witnesses.Contains(heard))
         {
             witnesses.Add(heard);
@@ -134,5 +145,5 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
         return [.. witnesses.Where(witness => witness.Claim == most).DistinctBy(witness => witness.Cluster)];
     }
 
-    private sealed record Witness(ulong Cluster, string Name, ulong Incarnation, Claim Claim);
+    private sealed record Witness(ulong Cluster, string Name, ulong Incarnation, Claim Claim, string? Refusal);
 }

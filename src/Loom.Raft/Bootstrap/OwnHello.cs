@@ -29,8 +29,22 @@ internal sealed class OwnHello(
     /// <summary>True if this member's cluster has a leader with a quorum, as far as this member knows.</summary>
     public bool HasLeader => !leader.IsNone;
 
-    /// <summary>The earlier clusters that this member's cluster has replaced through a restore or a recovery.</summary>
-    public IReadOnlyList<EarlierCluster> Replaced { get; set; } = [];
+    /// <summary>
+    /// Returns the response to a <see cref="ChannelKind.Inquiry"/>. Only a caller with this cluster's token learns which
+    /// member of which cluster this is.
+    /// </summary>
+    public PeerHello ToInquirer(PeerHello theirs)
+    {
+        PeerHello untold = PeerHello.Untold(theirs.Channel);
+        return theirs.TokenHash == cluster.TokenHash
+            ? untold with
+            {
+                ClusterId = cluster.Id,
+                Name = cluster.Self.Name,
+                Origin = cluster.Self.Origin,
+            }
+            : untold;
+    }
 
     /// <summary>
     /// Returns the hello for a caller that is not of this cluster. It reveals nothing, unless the caller shows the id
@@ -40,7 +54,7 @@ internal sealed class OwnHello(
     {
         PeerHello untold = PeerHello.Untold(theirs.Channel);
         EarlierCluster claimed = new(theirs.ClusterId, LeaderNote.ProofOf(theirs.TokenHash));
-        return Replaced.Contains(claimed)
+        return cluster.Replaced.Contains(claimed)
             ? untold with
             {
                 ClusterId = cluster.Id,
@@ -98,7 +112,7 @@ internal sealed class OwnHello(
             LastIndex = lastIndex,
             ConfigurationIndex = cluster.IsFormed ? cluster.Known.ClaimOf(identity.Id) : -1,
             Leader = leader,
-            Replaced = Replaced,
+            Replaced = cluster.Replaced,
             Current = cluster.IsFormed ? current : null,
         };
     }

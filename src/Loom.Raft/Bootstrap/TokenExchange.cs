@@ -76,6 +76,13 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         && ClusterMatch.HasPlace(cluster.Current, theirs.Name, theirs.PeerUrls);
 
     /// <summary>
+    /// Returns whether an operator has added this member to a running cluster, as etcdctl does. A copy has voters and
+    /// standbys of this name also if its original's list was left in (rule H5).
+    /// </summary>
+    private bool WasAddedTo(Configuration formed) =>
+        UnclaimedMember.For(formed, cluster.Self.Name, cluster.OwnUrls) is { Role: not MemberRole.Standby };
+
+    /// <summary>
     /// Returns the member from the options' list that has sent this handshake, if it offers the hash of the cluster
     /// token that this member lacks, and otherwise null. Its address must match as well as its name, because another
     /// cluster may have the same names and still call this address.
@@ -85,6 +92,7 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         && cluster.HasDefaultToken
         && theirs.TokenHash != cluster.TokenHash
         && theirs.Current is { } formed
+        && (!RestoreOrigin.IsCopy(theirs.Origin) || WasAddedTo(formed))
         && ClusterMatch.HasPlace(formed, cluster.Self.Name, cluster.OwnUrls)
             ? cluster.Initial.Members.FirstOrDefault(m =>
                 m.Name == theirs.Name && m.Id != cluster.Self.Id && m.PeerUrls.Any(theirs.PeerUrls.Contains)

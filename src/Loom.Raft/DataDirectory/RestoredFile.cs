@@ -10,8 +10,8 @@ namespace Loom.Raft.DataDirectory;
 /// The file DIRECTORY/restored, which says from which backup a directory was restored, and which cluster it is to form.
 /// A restore writes it first, marked as unfinished, and again when all other files are complete.
 /// <code>
-/// u32 magic "LMRS" | u16 version = 2 | u16 state (1: unfinished, 2: whole) | u32 CRC-32C of all but itself
-/// u64 member id | u64 incarnation | 32 bytes SHA-256 of the backup | i64 variant
+/// u32 magic "LMRS" | u16 version = 3 | u16 state (1: unfinished, 2: whole) | u32 CRC-32C of all but itself
+/// u8 RestoreKind | u64 member id | u64 incarnation | 32 bytes SHA-256 of the backup | i64 variant
 /// i64 index | i64 term | i64 cluster time | bytes of ConfigurationCodec: the members as listed
 /// (all integers are little-endian)
 /// </code>
@@ -41,9 +41,12 @@ internal sealed record RestoredFile(
     // "LMRS"
     private static readonly SmallFileFormat Format = new(
         0x53524D4C,
-        version: 2,
+        version: 3,
         "This directory cannot say what it was restored from: remove what is in it, and restore it again."
     );
+
+    /// <summary>Whether the cluster will be a copy of the one that made the backup.</summary>
+    public RestoreKind Kind { get; init; }
 
     /// <summary>
     /// A number that identifies the restored state, and is never zero. All members that form the cluster must have the
@@ -56,8 +59,7 @@ internal sealed record RestoredFile(
             Span<byte> bytes = stackalloc byte[HashBytes + 8];
             Hash.Span.CopyTo(bytes);
             BinaryPrimitives.WriteInt64LittleEndian(bytes[HashBytes..], Variant);
-            ulong hash = XxHash64.HashToUInt64(bytes);
-            return hash == 0 ? 1 : hash;
+            return RestoreOrigin.Of(XxHash64.HashToUInt64(bytes), Kind);
         }
     }
 
@@ -120,6 +122,7 @@ internal sealed record RestoredFile(
     public void Write(IFileSystem files, string directory, bool whole)
     {
         WireWriter writer = new();
+        writer.Byte((byte)Kind);
         writer.UInt64(Member.Value);
         writer.UInt64(Incarnation);
         Hash.Span.CopyTo(writer.Reserve(HashBytes));
@@ -131,15 +134,21 @@ internal sealed record RestoredFile(
         SmallFile.Replace(files, directory, FileName, Format.Seal(writer.Written, whole ? Whole : Unfinished));
     }
 
-    private static RestoredFile Decode(ref WireReader reader) =>
-        new(
+    private static RestoredFile Decode(ref WireReader reader)
+    {
+        RestoreKind kind = (RestoreKind)reader.Byte();
+        return new(
             new MemberId(reader.UInt64()),
             reader.UInt64(),
             reader.Take(HashBytes).ToArray(),
             reader.Int64(),
             new LogStart(reader.Int64(), reader.Int64(), reader.Int64()),
             ConfigurationCodec.Decode(reader.TakeRest())
-        );
+        )
+        {
+            Kind = kind,
+        };
+    }
 
     private static RaftException Incomplete(string directory) =>
         RaftException.CannotOpen(

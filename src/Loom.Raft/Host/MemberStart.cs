@@ -74,6 +74,9 @@ internal sealed class MemberStart : IDisposable
     /// <summary>The cluster token that is stored in the directory.</summary>
     public string Token => directory.Identity.Token;
 
+    /// <summary>Whether this member's cluster is a restored copy of another one.</summary>
+    public RestoreKind RestoreKind => RestoreOrigin.KindOf(directory.Identity.Origin);
+
     /// <summary>
     /// How long an empty directory listens for an existing cluster before it decides anything, in nanoseconds
     /// (rule N6).

@@ -40,6 +40,7 @@ internal sealed class MembershipTasks(
     private readonly List<PeerView> views = [];
     private readonly LeaderPlacementTask placement = new(context, running, autopilot.Members);
     private readonly DepartureTask departures = new(rpc, context.Now);
+    private readonly MemberListCheck list = new(context, running);
     private ConfigurationAt adopted;
     private bool adoptedIsCommitted;
     private bool announcesLineage;
@@ -62,6 +63,7 @@ internal sealed class MembershipTasks(
             Improve(at);
         }
         LookAround(at);
+        list.Run(core.Configuration, at);
     }
 
     /// <summary>

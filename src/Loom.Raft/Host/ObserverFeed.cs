@@ -73,6 +73,11 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
             return new(verdict, reason, untold);
         }
 
+        if (host.RestoreKind == RestoreKind.CopyWithSameToken)
+        {
+            return new(HelloVerdict.WrongCluster, $"its cluster is {RestoreOrigin.SameTokenAdvice}", untold);
+        }
+
         // An observer that is refused here still learns who the other members are.
         string? obstacle =
             theirs.Channel == ChannelKind.ObserverRpc ? null

@@ -98,6 +98,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     /// <inheritdoc cref="MemberStart.Token"/>
     public override string Token => start.Token;
 
+    /// <inheritdoc cref="MemberStart.RestoreKind"/>
+    public RestoreKind RestoreKind => start.RestoreKind;
+
     /// <inheritdoc cref="MemberStart.RecoveredCommit"/>
     public override long RecoveredCommit => start.RecoveredCommit;
 
@@ -144,7 +147,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             Stall = Board.LostFiles
                 ?? Describe(status.Wait, status.Leader)
                 ?? Describe(LoopWait(status), status.Leader),
-            Problem = status.Problem ?? (lacksSource ? NoSource : null),
+            OtherCluster = Board.OtherCluster,
+            Problem = Board.OtherCluster ?? status.Problem ?? (lacksSource ? NoSource : null),
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
             ObserverClocks = Feed.Thread.Clocks,
             RefusedCluster = Feed.Visits.RefusedCluster,

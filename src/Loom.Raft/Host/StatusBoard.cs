@@ -46,6 +46,13 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         set => Volatile.Write(ref field, value);
     }
 
+    /// <inheritdoc cref="RaftNodeStatus.OtherCluster"/>
+    public string? OtherCluster
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>
     /// The message that says which irreplaceable file of this member was deleted, or null if none was. While it is set,
     /// the member acknowledges nothing (rule L12).

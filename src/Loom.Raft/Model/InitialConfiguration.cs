@@ -120,7 +120,8 @@ internal static class InitialConfiguration
         if (self is null)
         {
             errors.Add(
-                $"InitialCluster does not name this member '{options.Name}', it lists {string.Join(", ", listed.Select(m => m.Name))}: set Name to one of these, or add this member to the list on every member."
+                $"InitialCluster does not name this member '{options.Name}', it lists {string.Join(", ", listed.Select(m => m.Name))}: if this server is one of these, set Name. "
+                    + $"A further server is an observer: leave its InitialCluster empty, and set Seeds to {string.Join(',', listed.SelectMany(m => m.PeerUrls))}."
             );
         }
         else if (options.Datacenter is { } datacenter && datacenter != self.Datacenter)

@@ -138,6 +138,12 @@ public sealed record RaftNodeStatus
     public string? Stall { get; init; }
 
     /// <summary>
+    /// A text that says which members of this member's list are in another cluster, and what to do. It is null unless
+    /// such members were found. This member must then get no traffic (rule H7).
+    /// </summary>
+    internal string? OtherCluster { get; init; }
+
+    /// <summary>
     /// True while the leader, or an observer's source, is gone and is being replaced. Callers should wait, and see no
     /// error.
     /// </summary>

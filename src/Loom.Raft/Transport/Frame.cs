@@ -31,6 +31,9 @@ internal enum ChannelKind : byte
 
     /// <summary>Carries one request of an observer, which dials it for that purpose.</summary>
     ObserverRpc = 6,
+
+    /// <summary>Only asks to which cluster a member belongs. It ends with the handshake, and changes nothing.</summary>
+    Inquiry = 7,
 }
 
 /// <summary>

@@ -69,6 +69,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                     (ImportCommand.Create(common), "move in from etcd"),
                     (VerifyCommand.Create(common), "check a data directory"),
                     (RecoverCommand.Create(common), "after a lost majority"),
+                    (ResumeCommand.Create(common), "jobs after a restore"),
                 ]
             ),
             new(

@@ -27,7 +27,7 @@ internal static class MemberList
         InitialMember self = listed.FirstOrDefault(m => m.Name == name)
             ?? throw new ConfigurationException(
                 $"this member's name '{name}'{sources.Origin("name")} is not in --initial-cluster ({string.Join(", ", listed.Select(m => m.Name))})",
-                "set --name to one of the listed names, or add this member to the list on every member"
+                "set --name to one of the listed names. A further node is an observer (--observer --seeds URLS), or is added with: loom member add"
             );
         if (
             advertised.Count > 0

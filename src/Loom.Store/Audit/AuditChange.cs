@@ -136,6 +136,7 @@ internal readonly record struct AuditChange(
             LeaseGrantCommand grant => ("lease-grant", [Leases(batch), ("seconds", Number(grant.Seconds))]),
             LeaseRevokeCommand => ("lease-revoke", [Leases(batch)]),
             LeaseExpireCommand => ("lease-expire", [Leases(batch)]),
+            AlarmCommand { Alarm.Kind: Alarm.RestorePause } => ("resume", []),
             AlarmCommand { Alarm: var alarm, Raises: var raises } => (
                 raises ? "alarm-raise" : "alarm-disarm",
                 [("alarm", Lower(alarm.Kind)), ("member", alarm.MemberId.ToString())]

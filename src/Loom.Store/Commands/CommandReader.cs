@@ -163,7 +163,7 @@ internal static class CommandReader
         Expect(ref reader, 3, "alarm");
         int flags = ReadFlags(ref reader, 3);
         byte kind = reader.ReadByte();
-        return kind is >= (byte)AlarmKind.NoSpace and <= (byte)AlarmKind.LostWrites
+        return kind is >= (byte)AlarmKind.NoSpace and <= (byte)Alarm.RestorePause
             ? new AlarmCommand(
                 (flags & 1) != 0,
                 new Alarm((AlarmKind)kind, new MemberId(reader.ReadUInt64()), (flags & 2) != 0)

@@ -115,6 +115,11 @@ internal sealed class StoreMetrics : IDisposable
             "1 for each active alarm."
         );
         meter.Gauge(
+            "loom.store.paused_after_restore",
+            () => status().IsPausedAfterRestore ? 1 : 0,
+            "1 while queues, schedules and subscriptions wait for loom resume."
+        );
+        meter.Gauge(
             "loom.store.damaged",
             () => status().Damage.Lost.Count,
             "Damaged values of which no member that responds has a good copy."

@@ -148,6 +148,12 @@ internal sealed record MemberReport
     /// <summary>The active alarms of the cluster, as applied here.</summary>
     public IReadOnlyList<ClusterAlarm> Alarms { get; set; } = [];
 
+    /// <inheritdoc cref="LoomStatus.IsPausedAfterRestore"/>
+    public bool IsPausedAfterRestore { get; set; }
+
+    /// <summary>Which members of this member's list are in another cluster, as a text, or null if none is.</summary>
+    public string? OtherCluster { get; set; }
+
     /// <summary>Which failures the cluster survives, as a text such as "You can lose any one datacenter."</summary>
     public string Placement { get; set; } = "";
 

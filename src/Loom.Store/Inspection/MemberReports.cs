@@ -60,6 +60,8 @@ internal static class MemberReports
             SpaceRefusal = status.LowDiskReason,
             Warnings = [.. status.Warnings, .. port?.Warnings ?? []],
             Alarms = [.. status.Alarms.Select(Describe)],
+            IsPausedAfterRestore = status.IsPausedAfterRestore,
+            OtherCluster = status.Raft.OtherCluster,
             Placement = status.FaultTolerance,
             PlacementGoal = cluster.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
             Autopilot = raft.Autopilot,

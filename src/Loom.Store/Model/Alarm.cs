@@ -6,6 +6,12 @@ namespace Loom.Administration;
 /// </summary>
 public readonly record struct Alarm
 {
+    /// <summary>
+    /// The kind of the entry that pauses queues, schedules and subscriptions after a restore. It is stored and
+    /// cleared like an alarm, but refuses no write, and is not shown as an alarm. No call can raise it.
+    /// </summary>
+    internal const AlarmKind RestorePause = (AlarmKind)5;
+
     /// <summary>Describes an alarm. To raise one, call <see cref="ILoomMaintenance.RaiseAlarmAsync"/>.</summary>
     public Alarm(AlarmKind kind, MemberId memberId, bool isAutomatic = false)
     {

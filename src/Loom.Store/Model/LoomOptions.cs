@@ -72,6 +72,13 @@ public sealed class LoomOptions
     /// </summary>
     public bool JoinOnly { get; set; }
 
+    /// <summary>
+    /// Says that a cluster of one is intended. Outside the environment Development, a host with <c>AddLoom</c> does not
+    /// start unless this, <see cref="InitialCluster"/> or <see cref="Seeds"/> is set, because a server that has lost its
+    /// setting would serve an empty store. <c>LoomStore.OpenAsync</c> does not need it. Default false.
+    /// </summary>
+    public bool SingleMember { get; set; }
+
     /// <inheritdoc cref="RaftNodeOptions.FormsWithStandbys"/>
     internal bool FormsWithStandbys { get; set; }
 
@@ -466,6 +473,9 @@ public sealed class LoomOptions
             // The Raft node checks the bounds of its own options too, in the same words, so Union drops duplicates.
             .. ToRaft().Errors().Union(StoreOptionTable.All.SelectMany(row => row.Errors(this))),
             .. ReadLeaseText.Errors(ReadLeasePrefixes),
+            .. SingleMember && (Seeds.Count > 0 || InitialCluster.Count > 1)
+                ? ["SingleMember is set, but Seeds or InitialCluster names other servers: remove SingleMember."]
+                : (string[])[],
             .. Seeds.Count > 0
             && (!string.IsNullOrEmpty(BackupDirectory) || BackupStorage is not null || AuditRetentionBytes > 0)
                 ?

@@ -134,6 +134,12 @@ public sealed record LoomStatus
     /// </summary>
     public long Epoch { get; init; }
 
+    /// <summary>
+    /// Whether all queues, schedules and subscriptions are paused, because the cluster was restored or recovered. They
+    /// could repeat work, so they wait for <c>loom resume</c> or <c>ILoomMaintenance.ResumeAfterRestoreAsync</c>.
+    /// </summary>
+    public bool IsPausedAfterRestore { get; init; }
+
     /// <summary>How many keys exist.</summary>
     public long KeyCount { get; init; }
 

@@ -56,6 +56,15 @@ internal static class StoreOptionTable
         Row(DataDirectory, o => o.DataDirectory, (o, v) => o.DataDirectory = v, "data-dir"),
         Row(InitialCluster, o => o.InitialCluster, (o, v) => o.InitialCluster = v, "initial-cluster", OwnParser),
         Row(JoinOnly, o => o.JoinOnly, (o, v) => o.JoinOnly = v, "initial-cluster-state", OwnParser),
+        Row(
+            new OptionEntry(
+                nameof(LoomOptions.SingleMember),
+                "false",
+                "a cluster of one is intended; outside Development, AddLoom needs this, InitialCluster or Seeds"
+            ),
+            o => o.SingleMember,
+            (o, v) => o.SingleMember = v
+        ),
         Row(Seeds, o => o.Seeds, (o, v) => o.Seeds = v, "seeds", OwnParser),
         Row(ClusterToken, o => o.ClusterToken, (o, v) => o.ClusterToken = v, "initial-cluster-token", Secret),
         Row(ListenPeerUrls, o => o.ListenPeerUrls, (o, v) => o.ListenPeerUrls = v, "listen-peer-urls", OwnParser),

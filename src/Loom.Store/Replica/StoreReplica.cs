@@ -198,6 +198,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 CompactRevision = new Revision(state.CompactRevision),
                 Epoch = state.Epoch,
                 Alarms = state.Alarms.All,
+                IsPausedAfterRestore = state.Alarms.Has(Alarm.RestorePause),
                 LowDiskReason = maintenance.Refusal,
                 QuotaBytes = maintenance.QuotaBytes,
                 DiskFreeBytes = maintenance.FreeBytes,

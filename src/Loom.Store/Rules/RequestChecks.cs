@@ -54,6 +54,7 @@ internal static class RequestChecks
             DeleteCommand delete => OperationChecks.Check(delete.Delete),
             TransactionCommand transaction => OperationChecks.CheckForm(transaction.Transaction),
             AuthCommand or AuthenticateCommand => AuthChecks.Check(command),
+            AlarmCommand { Raises: false, Alarm.Kind: Alarm.RestorePause } => null,
             AlarmCommand alarm => alarm.Alarm.Kind is < AlarmKind.NoSpace or > AlarmKind.LostWrites
                 ? UnknownAlarm
                 : null,

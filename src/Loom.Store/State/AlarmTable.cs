@@ -34,7 +34,11 @@ internal sealed class AlarmTable
 
     public static AlarmTable Empty { get; } = new([]);
 
-    public IReadOnlyList<Alarm> All => alarms;
+    /// <summary>The table with which a restored cluster starts.</summary>
+    public static AlarmTable AfterRestore { get; } = new([new Alarm(Alarm.RestorePause, MemberId.None)]);
+
+    /// <summary>The alarms, without the <see cref="Alarm.RestorePause"/>.</summary>
+    public IReadOnlyList<Alarm> All => field ??= Array.FindAll(alarms, alarm => alarm.Kind != Alarm.RestorePause);
 
     public int EncodedBytes => HeaderBytes + (alarms.Length * AlarmBytes);
 
@@ -99,7 +103,7 @@ internal sealed class AlarmTable
         {
             byte kind = reader.Byte();
             byte flags = reader.Byte();
-            if (kind is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LostWrites || (flags & ~Automatic) != 0)
+            if (kind is < (byte)AlarmKind.NoSpace or > (byte)Alarm.RestorePause || (flags & ~Automatic) != 0)
             {
                 throw StateErrors.Unknown($"An alarm has kind {kind} and flags {flags}");
             }

@@ -128,7 +128,7 @@ internal sealed class LeaderServiceTests
 
     private static async Task<IHost> StartAsync(LoomStore store, Journal journal, Action<LoomBuilder> add)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddSingleton(journal).AddSingleton<Place>().AddSingleton<ILoomStore>(store);
         add(new LoomBuilder(builder.Services));
         IHost host = builder.Build();
@@ -145,7 +145,9 @@ internal sealed class LeaderServiceTests
     {
         protected override IHost Build(ClusterLayout layout, string name)
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             builder.Services.AddSingleton(journal).AddSingleton<Place>();
             builder
                 .Services.AddLoom(options => layout.Configure(options, name))

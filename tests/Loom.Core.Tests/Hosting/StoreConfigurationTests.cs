@@ -203,7 +203,9 @@ internal sealed class StoreConfigurationTests
                 await PutAsync(before, "config/Rates/Max", "7");
             }
 
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             List<string> faults = [];
             builder
                 .Services.AddLoom(options => options.DataDirectory = directory)
@@ -242,7 +244,7 @@ internal sealed class StoreConfigurationTests
     public async Task A_host_starts_before_its_cluster_has_formed_and_is_ready_when_its_keys_are_there()
     {
         using ClusterLayout layout = new(["a", "b"]);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder
             .Services.AddLoom(options => layout.Configure(options, "a"))
             .AddConfiguration(builder.Configuration, "config/");

@@ -17,7 +17,7 @@ internal sealed class Application(IHost host) : IAsyncDisposable
     /// <param name="declare">Adds the indexes of this version of the application.</param>
     public static async Task<Application> StartAsync(SuiteProcess process, Action<Users> declare)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddSingleton(declare).AddLoom().AddMap<Users>().Services.UseSuiteStore(process);
         IHost host = builder.Build();
         await host.StartAsync();

@@ -242,7 +242,7 @@ internal sealed class DeclaredMapTests
     public async Task A_map_is_declared_once()
     {
         await using SuiteStore test = new();
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         LoomBuilder loom = builder.Services.AddLoom().AddMap<int, User>("users").AddMap<long, Item>("users");
         Assert.That(() => loom.AddMap<int, User>("others"), Throws.InvalidOperationException);
         builder.Services.UseSuiteStore(test);

@@ -203,7 +203,9 @@ internal sealed class IndexModelTests
 
         private async Task<IHost> StartAsync(string datacenter, Random random)
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             builder.Services.AddSingleton(new Random(random.Next()));
             builder.Services.AddLoom().AddMap<Drawn<T>>().Services.UseLoomTestStore(cluster.StartProcess(datacenter));
             IHost host = builder.Build();

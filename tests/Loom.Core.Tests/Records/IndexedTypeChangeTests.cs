@@ -51,7 +51,9 @@ internal sealed class IndexedTypeChangeTests
 
         async Task<IHost> StartAsync<TState>()
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             builder.Services.AddLoom().AddMap<Mails<TState>>().Services.UseSuiteStore(test.StartProcess());
             IHost host = builder.Build();
             await host.StartAsync();

@@ -68,7 +68,7 @@ internal sealed class ShapeHostTests
 
     private static async Task<IHost> StartAsync<T>(Action<IServiceCollection> useStore, ILoggerFactory? logs = null)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddSingleton(logs ?? NullLoggerFactory.Instance);
         builder.Services.AddLoom().AddMap<int, T>("m");
         useStore(builder.Services);

@@ -200,7 +200,9 @@ internal sealed class ShapeTests
 
         async Task RunAsync(Func<NestedMap, Task> use)
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             builder.Services.AddLoom().AddMap<NestedMap>().Services.UseSuiteStore(test.StartProcess());
             using IHost host = builder.Build();
             await host.StartAsync();
@@ -324,7 +326,9 @@ internal sealed class ShapeTests
 
         async Task StartAsync<T>()
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             builder.Services.AddLoom().AddMap<int, T>("m").Services.UseLoomTestStore(test);
             using IHost host = builder.Build();
             await host.StartAsync();

@@ -142,7 +142,7 @@ internal sealed class StepSampleTests
 
     private static async Task<IHost> StartAsync(SuiteStore test, Cloud cloud, bool handlesVms = true)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         LoomBuilder loom = builder
             .Services.AddSingleton(cloud)
             .AddLoom()

@@ -11,7 +11,7 @@ internal sealed class WorkflowHost(IHost host) : IAsyncDisposable
 
     public static async Task<WorkflowHost> StartAsync(SuiteStore test, Action<LoomBuilder> configure)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         configure(builder.Services.AddLoom());
         builder.Services.UseSuiteStore(test);
         IHost host = builder.Build();

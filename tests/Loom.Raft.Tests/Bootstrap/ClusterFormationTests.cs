@@ -140,6 +140,7 @@ public sealed class ClusterFormationTests
         FormingMember[] now = [Node("east", 4, origin: 7), Node("west", 5, origin: 7), Node("south", 6, origin: 7)];
         FormingMember.Meet(old);
         FormingMember.Meet(now);
+        now[1].Formation.Announce([new(old[0].ClusterId, 0)]);
         foreach (HelloResponse response in (HelloResponse[])[old[0].Dial(now[1]), now[1].Dial(old[0])])
         {
             Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.WrongCluster));

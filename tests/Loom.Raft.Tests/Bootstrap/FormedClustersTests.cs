@@ -245,10 +245,10 @@ public sealed class FormedClustersTests
         );
     }
 
-    private static InitialMember Voter(string name, int host) =>
+    internal static InitialMember Voter(string name, int host) =>
         new(name, name, MemberRole.Voter, [$"http://h{host}:1"]);
 
-    private static FormingMember[] Serving(InitialMember[] list, ulong origin, string token = "t")
+    internal static FormingMember[] Serving(InitialMember[] list, ulong origin, string token = "t")
     {
         FormingMember[] members =
         [

@@ -101,6 +101,7 @@ internal sealed class RestoredFileTests
         [
             Restored.Origin,
             (Restored with { Variant = 1001 }).Origin,
+            (Restored with { Kind = RestoreKind.Copy }).Origin,
             (Restored with { Hash = new byte[32] }).Origin,
         ];
         Assert.That(origins.Distinct().Count(), Is.EqualTo(3));

@@ -49,6 +49,13 @@ public sealed class HostedFollowingTests
         // The backup has the job as running, and no handler holds it. So its worker gives it back.
         await KeysAsync(other, "config/");
         await new JobQueue(other, "work").EnqueueAsync(new Work("next"));
+        await Wait.UntilAsync(() => runs.Contains("leads in 1"));
+        Assert.That(
+            Cli("jobs", "status", "--endpoints", site.Cluster.Members[0].Endpoint),
+            Does.Contain("paused after restore")
+        );
+        Assert.That(runs, Has.None.AnyOf("long in 1", "next in 1"));
+        Cli("resume", "--endpoints", site.Cluster.Members[0].Endpoint);
         await Wait.UntilAsync(
             () => runs.Contains("leads in 1") && runs.Contains("long in 1"),
             () => string.Join(", ", runs)

@@ -21,6 +21,12 @@ internal sealed class RulesTests
         ("failed undo", p => p.Cluster.Queues = [new() { AwaitingUndo = 1 }], "Warning jobs-await-undo"),
         ("misspelled queue", p => p.Cluster.Queues = [new() { WithoutWorker = 1 }], "Warning jobs-without-worker"),
         ("paused queue", p => p.Cluster.Queues = [new() { IsPaused = true }], "Note queue-paused"),
+        (
+            "a list of another cluster",
+            p => p["a"].OtherCluster = "b is in another cluster.",
+            "Critical listed-in-other-cluster"
+        ),
+        ("a restore without queues", p => p["a"].IsPausedAfterRestore = true, "Note paused-after-restore"),
         ("leases below the warning", p => p["a"].Root!.LeaseShare = 0.79, ""),
         ("many leases", p => p["a"].Root!.LeaseShare = 0.8, "Warning leases-near-limit"),
         ("no more leases", p => p["a"].Root!.LeaseShare = 1, "Critical leases-near-limit"),

@@ -17,7 +17,9 @@ internal sealed class AddLoomTests
         string directory = Path.Combine(Path.GetTempPath(), "loom-host-" + Guid.NewGuid().ToString("N"));
         try
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
+                new() { EnvironmentName = "Development" }
+            );
             builder
                 .Services.AddLoom(options => options.DataDirectory = directory)
                 .Services.AddHostedService<EarlyUser>();
@@ -74,7 +76,7 @@ internal sealed class AddLoomTests
                 ["Loom:InitialCluster:0:Role"] = "king",
             }
         );
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddLoom(configuration.GetSection("Loom"));
         using IHost host = builder.Build();
         OptionsValidationException thrown = (

@@ -133,7 +133,7 @@ internal sealed class HostStartTests
 
     private IHost Build(Action<LoomOptions> configure, Action<LoomBuilder>? more = null)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log);
         LoomBuilder loom = builder.Services.AddLoom(options =>
         {

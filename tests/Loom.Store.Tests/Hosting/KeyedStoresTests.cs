@@ -16,7 +16,7 @@ internal sealed class KeyedStoresTests
     public async Task Each_store_has_its_own_data_health_configuration_and_leader_services()
     {
         string directory = Directory.CreateTempSubdirectory("loom-keyed-").FullName;
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Configuration.AddInMemoryCollection(
             new Dictionary<string, string?>
             {

@@ -91,6 +91,34 @@ internal sealed class ListedMembersTests
         Assert.That(store.Status.Configuration.Goal, Is.EqualTo(PlacementGoal.Majority));
     }
 
+    /// <summary>The stray server n3 has formed its own cluster, and n1 and n2 are a working one.</summary>
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Only_the_cluster_that_lacks_most_listed_members_is_not_ready()
+    {
+        InitialMember[] all = three;
+        three = all[..2];
+        await using (LoomStore first = await LoomStore.OpenAsync(Options("n1", "", null)))
+        await using (LoomStore second = await LoomStore.OpenAsync(Options("n2", "", null)))
+        {
+            await second.PutAsync("k", "v");
+        }
+
+        three = [];
+        await (await LoomStore.OpenAsync(Options("n3", "", null))).DisposeAsync();
+        three = all;
+        await using LoomStore n3 = await LoomStore.OpenAsync(Options("n3", "", null));
+        await Wait.UntilAsync(() => Readiness.Refusal(n3, isStopping: false) is null);
+        await using LoomStore n1 = await LoomStore.OpenAsync(Options("n1", "", null));
+        await using LoomStore n2 = await LoomStore.OpenAsync(Options("n2", "", null));
+
+        await Wait.UntilAsync(() =>
+            n3.Status.Problem?.Contains("n1, n2 of another cluster", StringComparison.Ordinal) == true
+        );
+        await n1.PutAsync("k", "v");
+        Assert.That(new[] { n1.Status.Problem, n2.Status.Problem }, Has.All.Null);
+    }
+
     [Test]
     public void Each_member_that_differs_is_named()
     {
@@ -177,6 +205,19 @@ internal sealed class ListedMembersTests
             if (!told.Contains("belongs to a cluster", StringComparison.Ordinal))
             {
                 Assert.That(await stores[2].GetAsync("k"u8.ToArray(), ReadConsistency.Linearizable), key);
+                await Wait.UntilAsync(() =>
+                    stores.TrueForAll(store => Readiness.Refusal(store, isStopping: false) is null)
+                );
+            }
+            else
+            {
+                await Wait.UntilAsync(() =>
+                    stores.TrueForAll(store =>
+                        Readiness
+                            .Refusal(store, isStopping: false)
+                            ?.Contains("of another cluster", StringComparison.Ordinal) == true
+                    )
+                );
             }
 
             return string.Join(

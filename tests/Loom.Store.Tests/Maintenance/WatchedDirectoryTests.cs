@@ -34,6 +34,7 @@ internal sealed class WatchedDirectoryTests
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(
             new HostApplicationBuilderSettings
             {
+                EnvironmentName = "Development",
                 ContentRootPath = Path.Combine(root, "application"),
                 Args = ["--hostBuilder:reloadConfigOnChange=" + reloads],
             }

@@ -59,6 +59,7 @@ internal sealed class LostWritesTests
     private async Task WriteAsync(string directory, int first, int count, Mirror<int>? target)
     {
         await using LoomStore store = await LoomStore.OpenAsync(At(directory));
+        await store.Maintenance.ResumeAfterRestoreAsync();
         LoomMap<int, int> map = store.Map<int, int>("m");
         await using IAsyncDisposable? running = target?.Run(map);
         foreach (int key in Enumerable.Range(first, count))

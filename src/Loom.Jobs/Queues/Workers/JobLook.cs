@@ -81,6 +81,9 @@ internal sealed class JobLook(WorkerParts worker)
                                     JobWrites.Move(keys, job.Id, job, job.Record with { Sequence = place }, now),
                                     []
                                 )
+                                {
+                                    History = worker.View.History,
+                                }
                         ),
                 ],
                 stop
@@ -167,7 +170,7 @@ internal sealed class JobLook(WorkerParts worker)
             return true;
         }
 
-        Transaction change = new(conditions, writes, []);
+        Transaction change = new(conditions, writes, []) { History = worker.View.History };
         TransactionResult result = await worker.Shared.RunAsync(change).WaitAsync(stop).ConfigureAwait(false);
         if (
             (result.Succeeded || result.WasConfirmedByRetry)

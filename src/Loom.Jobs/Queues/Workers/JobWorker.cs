@@ -61,7 +61,7 @@ internal sealed class JobWorker : IAsyncDisposable
             log
         );
         claimer = new Claimer(Parts);
-        Watch = new QueueWatch(store, queue, Parts.View);
+        Watch = new QueueWatch(store, queue, Parts.View, log);
         idle = new IdleWait(Parts.View.JobsChanged, store.Time);
         QueueUpkeep upkeep = new(Parts, Watch);
         probe = new WorkerProbe(Parts, Watch, upkeep, idle);

@@ -84,6 +84,11 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
     /// </summary>
     private async Task<DateTimeOffset?> FireDueAsync(CancellationToken stop)
     {
+        if (!worker.View.IsLoaded)
+        {
+            return null;
+        }
+
         bool isAgreed = StoreTime.IsAgreed(worker.Store.Time);
         DateTimeOffset now = worker.Store.Time.GetUtcNow();
         if (!isAgreed)

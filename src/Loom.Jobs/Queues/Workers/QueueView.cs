@@ -48,6 +48,15 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     public bool IsPaused => Volatile.Read(ref mirror).Control.IsPaused;
 
     /// <summary>
+    /// The history of the store from which the view was loaded. Writes for timers and schedules carry it, so that a
+    /// restored cluster refuses them until its pause has ended and the view is loaded again (rule H6).
+    /// </summary>
+    public StoreHistory History => Volatile.Read(ref mirror).History;
+
+    /// <summary>Whether the view was loaded, and the cluster has not been restored since.</summary>
+    public bool IsLoaded => Volatile.Read(ref mirror) is { Revision: > 0, History.HasEnded: false };
+
+    /// <summary>
     /// The revision and the number of keys of the worker's copy of the queue in memory. A test's clock compares them
     /// with the store, to see whether the worker has caught up.
     /// </summary>

@@ -1,5 +1,7 @@
 using System.Runtime.ExceptionServices;
+using Loom.Store.Locks;
 using Loom.Store.Model;
+using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
@@ -7,7 +9,7 @@ namespace Loom.Jobs;
 /// Keeps a worker's <see cref="QueueView"/> up to date. It reads the queue's live keys once, and then follows them with
 /// one watch. If the watch breaks, it starts over with a new read.
 /// </summary>
-internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView view)
+internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView view, ILogger log)
 {
     private volatile bool isStalled;
     private volatile ExceptionDispatchInfo? failure;
@@ -89,6 +91,12 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
 
                     pairs.AddRange(page.KeyValues);
                 }
+            }
+
+            // The worker does nothing until its view is loaded. After a pause, the keys that were read are out of date.
+            if (await RestorePause.WaitAsync(store, $"The queue {keys.Queue}", log, stop).ConfigureAwait(false))
+            {
+                return;
             }
 
             view.Load(pairs, loaded.Number, history);

@@ -64,7 +64,7 @@ internal sealed class Scheduler(WorkerParts worker)
     {
         try
         {
-            await worker.Shared.RunAsync(write).ConfigureAwait(false);
+            await worker.Shared.RunAsync(write with { History = worker.View.History }).ConfigureAwait(false);
             return null;
         }
         catch (LoomException refusal) when (!refusal.MayRetryIfIdempotent)

@@ -30,12 +30,13 @@ internal static partial class JobCommands
                 return ExitCode.Ok;
             }
 
+            bool isPaused = queues is [var any, ..] && await NoteRestorePauseAsync(session, any);
             List<QueueOutput> all = [];
             foreach (JobQueue each in queues)
             {
                 JobQueueStatus status = await each.GetStatusAsync(session.CancellationToken);
                 UnservedJobs unserved = await UnservedJobs.ReadAsync(each, status, session.CancellationToken);
-                all.Add(new QueueOutput(each.Name, status, unserved));
+                all.Add(new QueueOutput(each.Name, status, unserved) { PausedAfterRestore = isPaused });
             }
 
             JobTable.Write(session.Data, all);
@@ -46,6 +47,18 @@ internal static partial class JobCommands
 
             return ExitCode.Ok;
         });
+    }
+
+    /// <summary>Returns whether a restore has paused all queues, and tells the user if so.</summary>
+    private static async Task<bool> NoteRestorePauseAsync(CommandSession session, JobQueue queue)
+    {
+        bool isPaused = await queue.IsPausedAfterRestoreAsync(session.CancellationToken);
+        if (isPaused)
+        {
+            session.Note("All queues are paused after a restore, until you run: loom resume");
+        }
+
+        return isPaused;
     }
 
     private static Command Pause(CommandLineOptions common) =>
@@ -166,6 +179,7 @@ internal static partial class JobCommands
     ) => OnQueue(common, command, async (parsed, session, queue) =>
         {
             bool isEmpty = await queue.GetStatusAsync(session.CancellationToken) == new JobQueueStatus();
+            await NoteRestorePauseAsync(session, queue);
             await change(parsed, queue, session.CancellationToken);
             session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
             if (isEmpty && isOnQueue?.Invoke(parsed) != false)

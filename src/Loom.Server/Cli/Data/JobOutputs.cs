@@ -140,6 +140,9 @@ internal readonly struct QueueOutput(string queue, JobQueueStatus status, Unserv
     public string? KindsWithoutWorker => unserved.Kinds;
     public bool Paused => status.IsPaused;
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool PausedAfterRestore { get; init; }
+
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public int? Limit => status.ConcurrencyLimit;
 

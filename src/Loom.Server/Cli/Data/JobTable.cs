@@ -153,6 +153,7 @@ internal static class JobTable
         queue switch
         {
             { Paused: true } => "paused",
+            { PausedAfterRestore: true } => "paused after restore",
             { KindsWithoutWorker: { } kinds } => $"no worker for {Printable(kinds)}",
             { WithoutWorker: > 0 } => "no worker",
             _ => "active",

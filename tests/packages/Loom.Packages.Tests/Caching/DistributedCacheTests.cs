@@ -31,7 +31,7 @@ internal sealed class DistributedCacheTests
     public async Task StartAsync()
     {
         layout = new ClusterLayout(["solo"]);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Services.AddSingleton<TimeProvider>(clock).AddDistributedMemoryCache();
         builder
             .Services.AddKeyedLoom("side", options => WebServers.Configure(options, layout, "solo"))

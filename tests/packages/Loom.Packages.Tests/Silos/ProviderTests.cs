@@ -26,7 +26,7 @@ internal sealed class ProviderTests
     [SetUp]
     public async Task OpenAsync()
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Configuration.AddInMemoryCollection([new("Loom:DataDirectory", directory)]);
         store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory, RequestTimeout = Wait.Timeout });
         builder.Services.AddSingleton<ILoomStore>(store);

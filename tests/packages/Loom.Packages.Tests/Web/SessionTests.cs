@@ -57,7 +57,7 @@ internal sealed class SessionTests
     public async Task The_sample_of_the_page_runs()
     {
         string directory = Directory.CreateTempSubdirectory("loom-sample-").FullName;
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
         builder.Configuration.AddInMemoryCollection([new("Loom:DataDirectory", directory)]);
 
         // sample
