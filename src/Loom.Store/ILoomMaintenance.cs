@@ -78,7 +78,7 @@ public interface ILoomMaintenance
 
     /// <summary>
     /// Resumes the queues, schedules and subscriptions that a restore or a recovery has paused, on all servers. Those
-    /// that were paused by hand stay paused. First cancel the jobs that have run since the backup, or they run again.
+    /// that were paused by hand stay paused. First cancel queued work that was done since the backup, or it runs again.
     /// </summary>
     /// <returns>True if this call has ended the pause, and false if there was none.</returns>
     Task<bool> ResumeAfterRestoreAsync(CancellationToken cancellationToken = default);

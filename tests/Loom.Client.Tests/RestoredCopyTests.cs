@@ -60,7 +60,7 @@ internal sealed class RestoredCopyTests
         Work[] all = [onMember, onClient, onObserver];
 
         await Wait.UntilAsync(() => log.Count("loom resume") >= 6 || all.Any(work => work.HasRun));
-        await client.Jobs("client").EnqueueAsync("new");
+        await client.Jobs("client").EnqueueAsync(new Order("new"));
         Assert.That((await RunAsync(copy, "jobs", "status")).Output, Does.Contain("paused after restore"));
         Assert.That((await RunAsync(copy, "doctor")).Output, Does.Contain("paused-after-restore"));
         await RunAsync(copy, "alarm", "disarm");
@@ -82,8 +82,8 @@ internal sealed class RestoredCopyTests
         );
         foreach (string name in (string[])["member", "client", "observer"])
         {
-            await production.Jobs(name).EnqueueAsync("old");
-            await production.Jobs(name).ScheduleAsync("tick", "* * * * * *", "tick");
+            await production.Jobs(name).EnqueueAsync(new Order("old"));
+            await production.Jobs(name).ScheduleAsync("tick", "* * * * * *", new Order("tick"));
             await production.Map<int, int>(name).PutAsync(1, 1);
         }
 
@@ -124,6 +124,8 @@ internal sealed class RestoredCopyTests
 
     private static Task<CommandRun> RunAsync(TestServer server, params string[] words) =>
         CommandRun.OfAsync([.. words, "--endpoints", server.Endpoint, "--timeout", "60s"]);
+
+    private sealed record Order(string Name);
 
     /// <summary>A worker of the queue with this name, and a subscription of the map with this name.</summary>
     private sealed class Work : IAsyncDisposable

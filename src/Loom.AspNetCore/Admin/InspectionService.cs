@@ -54,6 +54,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         };
     }
 
+    /// <summary>Ends the pause that follows a restore.</summary>
     public override async Task<ResumeResponse> Resume(ResumeRequest request, ServerCallContext context)
     {
         ILoomReplica store = await callers.RequireRootAsync(context);

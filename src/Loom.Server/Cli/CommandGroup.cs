@@ -59,7 +59,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                     (WhyCommand.Create(common), "why writes are slow"),
                     (EventsCommand.Create(common), "what has happened"),
                     (DebugCommand.Create(common), "write a bug report"),
-                    (ExplainCommand.Create(common), "look up an error code"),
+                    (VerifyCommand.Create(common), "check a data directory"),
                 ]
             ),
             new(
@@ -67,7 +67,6 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                 [
                     (BackupCommands.Create(common), "save, test, restore"),
                     (ImportCommand.Create(common), "move in from etcd"),
-                    (VerifyCommand.Create(common), "check a data directory"),
                     (RecoverCommand.Create(common), "after a lost majority"),
                     (ResumeCommand.Create(common), "jobs after a restore"),
                 ]
@@ -89,6 +88,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                     (ContextCommands.Create(common, context), "names for clusters"),
                     (CompletionCommand.Create(context), "complete with Tab"),
                     (VersionText.Create(common), "show the version"),
+                    (ExplainCommand.Create(common), "look up an error code"),
                     (ManualCommand.Create(context), "write the man pages"),
                 ]
             ),

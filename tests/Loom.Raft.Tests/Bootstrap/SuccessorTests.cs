@@ -14,7 +14,12 @@ public sealed class SuccessorTests
     [TestCase("west", "t", 9, false, Description = "the call is meant for another address")]
     [TestCase("west", "other", 1, true)]
     [TestCase("drill", "t", 1, true)]
-    public void A_caller_stops_a_member_only_with_a_hello_that_is_accepted(string name, string token, int host, bool stops)
+    public void A_caller_stops_a_member_only_with_a_hello_that_is_accepted(
+        string name,
+        string token,
+        int host,
+        bool stops
+    )
     {
         FormingMember east = Serving(Old, origin: 0)[0];
         FormingMember[] next = Replacing(east, [Voter(name, 5), Voter("called", host), Voter("third", 6)], token);

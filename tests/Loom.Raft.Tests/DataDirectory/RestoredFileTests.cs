@@ -104,7 +104,7 @@ internal sealed class RestoredFileTests
             (Restored with { Kind = RestoreKind.Copy }).Origin,
             (Restored with { Hash = new byte[32] }).Origin,
         ];
-        Assert.That(origins.Distinct().Count(), Is.EqualTo(3));
+        Assert.That(origins.Distinct().Count(), Is.EqualTo(4));
         Assert.That(
             (Restored with { Member = new(9), Incarnation = 9 }).Origin,
             Is.EqualTo(Restored.Origin),

@@ -24,7 +24,7 @@ internal sealed class RulesTests
         (
             "a list of another cluster",
             p => p["a"].OtherCluster = "b is in another cluster.",
-            "Critical listed-in-other-cluster"
+            "Critical listed-in-other-cluster a"
         ),
         ("a restore without queues", p => p["a"].IsPausedAfterRestore = true, "Note paused-after-restore"),
         ("leases below the warning", p => p["a"].Root!.LeaseShare = 0.79, ""),

@@ -49,7 +49,7 @@ internal sealed class MissingSettingTests
         using IHost member = Build("Production", layout.SettingsOf("a"));
         await member.StartAsync();
         using IHost refused = Build("Production", layout.SettingsOf("extra"));
-        string advice = Assert.ThrowsAsync<OptionsValidationException>(() => refused.StartAsync())!.Message;
+        string advice = (await Assert.ThrowsAsync<OptionsValidationException>(() => refused.StartAsync()))!.Message;
         string seeds = Regex.Match(advice, @"leave its InitialCluster empty, and set Seeds to (\S+)\.").Groups[1].Value;
 
         using IHost extra = Build(
