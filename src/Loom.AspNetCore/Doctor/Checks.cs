@@ -512,7 +512,7 @@ internal static class Checks
         "listed-in-other-cluster",
         "The listed members are in different clusters",
         "A member was once started without its list, and has formed a cluster with its own data. It is not ready.",
-        "Keep all data directories. Save a backup of the cluster whose data counts, and restore it on all listed members. If the clusters are meant to be apart, correct the list."
+        "Keep all data directories. Save a backup of the cluster whose data counts, and restore it on all listed members with --replaces and the id of that cluster. If the clusters are meant to be apart, correct the list."
     );
 
     public static readonly Check SubscriptionBehind = Add(

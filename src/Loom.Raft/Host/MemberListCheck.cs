@@ -132,6 +132,6 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
 
     private string Describe() =>
         $"The list of members names {string.Join(", ", foreign)} of another cluster, with other data. So {context.Options.Name} is not ready. "
-        + "To make one cluster, keep all data directories, save a backup of the one whose data counts, and restore it on all listed members. "
+        + "To make one cluster, keep all data directories, save a backup of the one whose data counts, and restore it on all listed members with --replaces and the id of that cluster. "
         + "If the clusters are meant to be apart, correct the list (--initial-cluster, LoomOptions.InitialCluster).";
 }

@@ -34,6 +34,7 @@ internal sealed class ListedMembersTests
     public async Task Members_that_began_alone_are_told_so_and_become_one_cluster_of_a_backup()
     {
         string backup = Path.Combine(layout.Root, "backup");
+        ulong kept = 0;
         foreach (string name in Names)
         {
             await using LoomStore alone = await LoomStore.OpenAsync(
@@ -44,6 +45,7 @@ internal sealed class ListedMembersTests
             {
                 await using Stream stream = await alone.Maintenance.OpenBackupAsync();
                 await LoomBackup.SaveAsync(stream, backup);
+                kept = alone.Status.ClusterId;
             }
         }
 
@@ -55,7 +57,7 @@ internal sealed class ListedMembersTests
         Assert.That(await StartAllAsync("empty-", Is.Null), Is.Empty);
         foreach (string name in Names)
         {
-            await LoomBackup.RestoreAsync(backup, Options(name, "restored-", null));
+            await LoomBackup.RestoreAsync(backup, Options(name, "restored-", null), new() { ReplacesCluster = kept });
         }
 
         Assert.That(await StartAllAsync("restored-", Is.Not.Null), Is.Empty);
