@@ -212,7 +212,7 @@ internal sealed class RaftRestoration(
     /// </summary>
     private static RestoreKind KindOfCopy(SnapshotManifest from, string token)
     {
-        _ = AppliedSection.Decode(from.At.Section.Span, new SessionTable(), out Lineage original);
+        Lineage original = LineageOf(from);
         ulong hash = InitialConfiguration.TokenHash(token);
         return original.TokenProof == LeaderNote.ProofOf(hash) || original.HadToken(hash)
             ? RestoreKind.CopyWithSameToken

@@ -21,7 +21,7 @@ internal sealed class SnapshotReplay
         this.start = start;
         configuration = start.Configuration;
         applier = new Applier(machine, new SessionTable());
-        applier.Switch(installation, start.ClusterId);
+        applier.Install(installation, start.ClusterId);
     }
 
     public long Index => applier.AppliedIndex;

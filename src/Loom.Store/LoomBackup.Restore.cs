@@ -146,12 +146,11 @@ public static partial class LoomBackup
             {
                 RaftRestoration.RemoveUnused(copy.DataDirectory, []);
 
-                // A copy and a replacement must never form one cluster, so their variants differ.
                 using RaftRestoration restoration = RaftRestoration.Begin(
                     copy.ToRaft(),
                     backup.Description,
                     Convert.FromHexString(backup.Report.Hash),
-                    variant: replaces is null ? ~bump : bump,
+                    variant: bump,
                     settings,
                     isCopy: replaces is null,
                     replaced?.Lineage

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Model;
 
 namespace Loom.Administration;
 
@@ -61,6 +62,15 @@ public sealed record LoomRestoreReport
         if (ReplacedCluster is null)
         {
             yield return $"the new cluster is a copy: observers and clients of the cluster {Backup.ClusterId:x} do not move to it. If that cluster is lost, restore into an empty directory with --replaces {Backup.ClusterId:x} (LoomOptions.ReplacesCluster)";
+        }
+
+        if (
+            ReplacedCluster is null
+            && ReusesClusterToken
+            && Configuration.Members.Any(member => member.PeerUrls.Count > 0)
+        )
+        {
+            yield return $"the new cluster is {RestoreOrigin.SameTokenAdvice}";
         }
 
         if (Backup.KeyCount == 0)

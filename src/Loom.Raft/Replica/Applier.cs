@@ -225,7 +225,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// know about this process's proposals.</returns>
     public SnapshotInstalled Switch(InstallWork work)
     {
-        Switch(work.Installation, work.Manifest.ClusterId);
+        Install(work.Installation, work.Manifest.ClusterId);
         Observer?.Invoke(AppliedIndex, ApplyHash);
         return new SnapshotInstalled(
             new OpenedState(AppliedIndex, AppliedTerm, ClusterTime, ApplyHash, AppliedIndex, AppliedIndex),
@@ -234,7 +234,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     }
 
     /// <summary>Replaces the state and the sessions with those of a complete snapshot of this cluster.</summary>
-    public void Switch(IStateInstallation installation, ulong cluster)
+    public void Install(IStateInstallation installation, ulong cluster)
     {
         Restore(installation.At, cluster);
         machine.Switch(installation);

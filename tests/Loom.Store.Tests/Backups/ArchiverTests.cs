@@ -153,6 +153,15 @@ internal sealed class ArchiverTests : BackupFolderTest
         LoomBackupReport last = await LoomBackup.VerifyAsync(PathOf(Archived().Last(file => file.IsBase)), Keys);
         Assert.That(last.SizeBytes, Is.LessThan(100_000));
         Assert.That(last.EncryptionKeyId, Is.EqualTo(Keys.Ids[1]));
+
+        await store.DisposeAsync();
+        await File.WriteAllTextAsync(last.Path, "damaged");
+        await Assert.ThatAsync(
+            () => LoomBackup.TestRestoreAsync(Folder, Keys),
+            Throws.Exception.Message.Contains("Move that base out")
+        );
+        File.Delete(last.Path);
+        Assert.That((await LoomBackup.TestRestoreAsync(Folder, Keys)).Revision, Is.EqualTo(last.Revision));
     }
 
     [Test]

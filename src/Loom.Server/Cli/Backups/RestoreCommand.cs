@@ -79,7 +79,11 @@ internal static class RestoreCommand
             );
             session.Progress.Clear();
             Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
-            if (report.ReusesClusterToken && report.Configuration.Members.Any(one => one.PeerUrls.Count > 0))
+            if (
+                report.ReusesClusterToken
+                && report.ReplacedCluster is not null
+                && report.Configuration.Members.Any(one => one.PeerUrls.Count > 0)
+            )
             {
                 session.Note(
                     "warning: the new cluster has the token of the old one. While old members run, an emptied member may join them, or refuse to join. Keep them stopped, or restore with a new --initial-cluster-token"
@@ -98,6 +102,8 @@ internal static class RestoreCommand
         {
             session.Note($"warning: {warning}");
         }
+
+        session.Note("note: its queues, schedules and subscriptions are paused until you run: loom resume");
     }
 
     private static string Next(LoomRestoreReport report) =>

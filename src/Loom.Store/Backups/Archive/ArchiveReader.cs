@@ -79,6 +79,15 @@ internal sealed class ArchiveReader : IDisposable
             reader.Dispose();
             throw NodeErrors.OfBackup(source.Path, exception);
         }
+        catch (LoomException damage)
+            when (damage.Code == LoomErrorCode.Corruption && reader is { cursor: not null, replay: null })
+        {
+            reader.Dispose();
+            throw new LoomException(
+                damage.Code,
+                $"{damage.Text} Move that base out of the archive, and try again: the replay then starts from the base before it, if there is one."
+            );
+        }
         catch
         {
             reader.Dispose();

@@ -15,6 +15,9 @@ namespace Loom.Store.Backups;
 /// </summary>
 internal sealed class Archiver : IAsyncDisposable
 {
+    // Each retry lists the storage, and a refused copy retries for as long as it runs.
+    private const int MaxSkippedRounds = 9;
+
     // A writer that has completed no round for this long no longer keeps the others from writing.
     private static readonly TimeSpan TakeoverAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ConfirmationWait = TimeSpan.FromMilliseconds(400);
@@ -37,6 +40,8 @@ internal sealed class Archiver : IAsyncDisposable
     private volatile string? failure;
     private volatile bool isCandidate;
     private long failures;
+    private int failuresInRow;
+    private int roundsToSkip;
 
     // Timestamps: up to when all writes can be restored, and when this member last made progress as the writer.
     private long safeAt = Stopwatch.GetTimestamp();
@@ -112,6 +117,12 @@ internal sealed class Archiver : IAsyncDisposable
         Announce();
         do
         {
+            if (roundsToSkip > 0)
+            {
+                roundsToSkip--;
+                continue;
+            }
+
             await TryRoundAsync(token).ConfigureAwait(false);
         } while (await timer.WaitForNextTickAsync(token).ConfigureAwait(false));
 
@@ -128,6 +139,7 @@ internal sealed class Archiver : IAsyncDisposable
         try
         {
             await RoundAsync(token).ConfigureAwait(false);
+            failuresInRow = 0;
         }
         catch (Exception exception) when (!token.IsCancellationRequested)
         {
@@ -137,6 +149,8 @@ internal sealed class Archiver : IAsyncDisposable
             followed = null;
             rival = null;
             isCandidate = false;
+            failuresInRow++;
+            roundsToSkip = Math.Min(failuresInRow / 3, MaxSkippedRounds);
             Report(exception);
         }
     }
