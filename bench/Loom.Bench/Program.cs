@@ -157,7 +157,7 @@ internal static class Program
         Option<string> peers = new("--peers")
         {
             Description =
-                "etcd, loom, library, dotnext, dotnext-safe, galera (from Debian); NAME=PATH: a built loom. Ratios are to the first peer",
+                "etcd, loom, loom-archive, library, dotnext, dotnext-safe, galera (from Debian); NAME=PATH: a built loom. Ratios are to the first peer",
             DefaultValueFactory = _ => "etcd,loom,library,galera",
         };
         Command command = new("cluster", "operations under a closed loop, peers side by side")

@@ -93,6 +93,7 @@ internal static class ClusterRun
         {
             "etcd" => new EtcdPeer(root),
             "loom" => new LoomNodePeer(root),
+            "loom-archive" => LoomNodePeer.WithArchive(root),
             "library" => new LibraryPeer(root),
             "dotnext" => new StockPeer(safe: false, root),
             "dotnext-safe" => new StockPeer(safe: true, root),

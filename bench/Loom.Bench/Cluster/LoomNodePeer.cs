@@ -23,6 +23,17 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
 
     protected override int Count => Datacenters.Length + Standbys;
 
+    /// <summary>Nodes that share an encrypted archive in a folder, on the disk of their data.</summary>
+    public static LoomNodePeer WithArchive(string root)
+    {
+        string key = Path.Combine(Directory.CreateDirectory(root).FullName, "backup.key");
+        _ = LoomBackupKeys.Create(key);
+        return new(root, extra: ["--backup-dir", Path.Combine(root, "archive"), "--backup-key-file", key])
+        {
+            Title = "Loom with archive",
+        };
+    }
+
     public static string DatacenterOf(int index) => Datacenters[index % Datacenters.Length];
 
     protected override string[] Command(int index, int[] clientPorts, int[] peerPorts, string directory)

@@ -61,9 +61,9 @@ internal sealed class Bank : IAsyncDisposable
         long id = await store.NextIdAsync("receipts");
         await store.CommitAsync(async t =>
         {
-            await balances.UpdateAsync(from, old => old - 7);
-            await balances.UpdateAsync(to, old => old + 7);
-            await receipts.InsertAsync(id, receipt);
+            await t.UpdateAsync(balances, from, old => old - 7);
+            await t.UpdateAsync(balances, to, old => old + 7);
+            t.Insert(receipts, id, receipt);
             store.Jobs("mail").Enqueue(t, receipt, new JobOptions { Id = receipt.Number });
         });
         return receipt.Number;

@@ -13,7 +13,7 @@ namespace Loom.Scenarios.Drills;
 /// Thirty drills of the safety nets, on a <see cref="ProductionSite"/> with a <see cref="Bank"/> under load. The operator
 /// runs what Loom advises. Lines that start with "measured" are the source of docs/performance.md.
 /// </summary>
-[Parallelizable(ParallelScope.All)]
+[NonParallelizable]
 [Category(Tier.Full)]
 public sealed class ProductionDrillTests
 {
