@@ -32,7 +32,7 @@ internal sealed class ArticleApi(
             await accounts.IdOfAsync(user),
             store.Time.GetUtcNow()
         );
-        long id = await store.NextIdAsync("ids/article");
+        long id = await store.NextIdAsync("article");
         try
         {
             await store.CommitAsync(async t =>

@@ -9,7 +9,7 @@ internal sealed class UserApi(ILoomStore store, Users users, Follows follows)
     {
         try
         {
-            await users.InsertAsync(await store.NextIdAsync("ids/user"), user);
+            await users.InsertAsync(await store.NextIdAsync("user"), user);
             return Results.Created();
         }
         catch (UniqueViolationException taken)

@@ -78,6 +78,7 @@ internal sealed class SmallHeapTests
                             "del",
                             "--prefix",
                             "users/",
+                            "--no-undo",
                             "--endpoints",
                             cluster.Members[0].ClientUrl
                         )

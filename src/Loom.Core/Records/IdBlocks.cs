@@ -14,50 +14,59 @@ internal sealed class IdBlocks
     public const int DefaultSize = 100;
 
     /// <summary>
+    /// The prefix of all counters. They lie apart from the application's keys, because a counter that is deleted or
+    /// reverted with its records would give the same ids again.
+    /// </summary>
+    private const string Root = Backlog.Prefix + "ids/";
+
+    /// <summary>
     /// The maximum number of id sequences for which this process keeps a block of reserved ids. Beyond it all blocks
     /// are dropped, which leaves gaps but never repeats an id.
     /// </summary>
     private const int MaxKeys = 10_000;
 
+    private static readonly byte[] RootBytes = KeyText.Bytes(Root);
     private static readonly PerUser<IdBlocks> OfUsers = new(static () => new IdBlocks());
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, Block> blocks = [];
     private readonly KeyedLock reservations = new(TypedErrors.NoTurn, TypedErrors.QueueFull);
 
-    public static Task<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    public static bool IsCounter(ReadOnlySpan<byte> key) => key.StartsWith(RootBytes);
+
+    public static Task<long> NextAsync(ILoomStore store, string name, int size, CancellationToken ct)
     {
-        Task<long> next = OfUsers.Of(store).TakeOrReserveAsync(store, key, size, ct);
+        Task<long> next = OfUsers.Of(store).TakeOrReserveAsync(store, name, size, ct);
         return TransactionReads.WatchCurrentAsync(new ValueTask<long>(next)).AsTask();
     }
 
-    private async Task<long> TakeOrReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    private async Task<long> TakeOrReserveAsync(ILoomStore store, string name, int size, CancellationToken ct)
     {
-        ArgumentNullException.ThrowIfNull(key);
+        ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
-        if (Take(key) is { } ready)
+        if (Take(name) is { } ready)
         {
             return ready;
         }
 
-        await reservations.EnterAsync(key, CommitLoop.DefaultTimeout, ct).ConfigureAwait(false);
+        await reservations.EnterAsync(name, CommitLoop.DefaultTimeout, ct).ConfigureAwait(false);
         try
         {
-            return Take(key) ?? await ReserveAsync(store, key, size, ct).ConfigureAwait(false);
+            return Take(name) ?? await ReserveAsync(store, name, size, ct).ConfigureAwait(false);
         }
         finally
         {
-            reservations.Leave(key);
+            reservations.Leave(name);
         }
     }
 
-    private async Task<long> ReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    private async Task<long> ReserveAsync(ILoomStore store, string name, int size, CancellationToken ct)
     {
         // A transaction's function may ask for an id, so this write leaves the transaction. A run that is discarded
         // then leaves a gap, which does no harm.
         TransactionReads.Enter(null);
         StoreHistory history = store.History;
-        long last = await PlainRecords.IncrementAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
+        long last = await PlainRecords.IncrementAsync(Writer.Of(store), Root + name, size, ct).ConfigureAwait(false);
         long first = last - size + 1;
         lock (gate)
         {
@@ -66,26 +75,26 @@ internal sealed class IdBlocks
                 blocks.Clear();
             }
 
-            blocks[key] = new(first, last, history);
+            blocks[name] = new(first, last, history);
         }
 
         return first;
     }
 
     /// <summary>
-    /// Returns the next id that this process has reserved for the sequence <paramref name="key"/>, or null if it has
+    /// Returns the next id that this process has reserved for the sequence <paramref name="name"/>, or null if it has
     /// none left, or its reservation is no longer valid.
     /// </summary>
-    private long? Take(string key)
+    private long? Take(string name)
     {
         lock (gate)
         {
-            if (!blocks.TryGetValue(key, out Block block) || block.Given == block.Last || block.History.HasEnded)
+            if (!blocks.TryGetValue(name, out Block block) || block.Given == block.Last || block.History.HasEnded)
             {
                 return null;
             }
 
-            blocks[key] = block with { Given = block.Given + 1 };
+            blocks[name] = block with { Given = block.Given + 1 };
             return block.Given + 1;
         }
     }

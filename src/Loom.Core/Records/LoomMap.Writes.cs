@@ -85,7 +85,7 @@ public partial class LoomMap<TKey, TValue>
     /// <example>
     /// <code>
     /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
-    /// await names.InsertAsync(await store.NextIdAsync("ids/name"), "Ann");
+    /// await names.InsertAsync(await store.NextIdAsync("name"), "Ann");
     /// </code>
     /// </example>
     public Task<Revision> InsertAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>

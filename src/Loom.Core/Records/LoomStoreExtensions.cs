@@ -223,23 +223,24 @@ public static partial class LoomStoreExtensions
     }
 
     /// <summary>
-    /// Returns the next id of a sequence. No other call with this key gets the same id, in any process.
+    /// Returns the next id of a sequence. No other call with this name gets the same id, in any process.
     /// </summary>
     /// <remarks>
     /// The first id is 1. One write reserves 100 ids for this process, so most calls need no network. Therefore ids
-    /// have gaps, and those of two processes are in no order. The key holds the largest reserved id, so never delete or
-    /// lower it. You may call this inside a transaction, and again after any error.
+    /// have gaps, and those of two processes are in no order. The key <c>loom/ids/NAME</c> holds the largest reserved
+    /// id, so the user needs the right to read and write it. Never delete or lower it. You may call this inside a
+    /// transaction, and again after any error.
     /// </remarks>
     /// <example>
     /// <code>
-    /// long id = await store.NextIdAsync("ids/order");
+    /// long id = await store.NextIdAsync("order");
     /// </code>
     /// </example>
     public static Task<long> NextIdAsync(
         this ILoomStore store,
-        string key,
+        string name,
         CancellationToken cancellationToken = default
-    ) => store.NextIdAsync(key, IdBlocks.DefaultSize, cancellationToken);
+    ) => store.NextIdAsync(name, IdBlocks.DefaultSize, cancellationToken);
 
     /// <summary>
     /// Returns the next id of a sequence, and reserves <paramref name="blockSize"/> ids at a time for this process.
@@ -249,10 +250,10 @@ public static partial class LoomStoreExtensions
     /// </remarks>
     public static Task<long> NextIdAsync(
         this ILoomStore store,
-        string key,
+        string name,
         int blockSize,
         CancellationToken cancellationToken = default
-    ) => IdBlocks.NextAsync(Checked(store), key, blockSize, cancellationToken);
+    ) => IdBlocks.NextAsync(Checked(store), name, blockSize, cancellationToken);
 
     private static ILoomSerializer<T> ValuesOf<T>(ILoomKeys store) => StoreJson.OfPlainKey<T>(Checked(store).Unfenced);
 }

@@ -112,6 +112,26 @@ internal sealed class SharedLeases
         return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
     }
 
+    /// <summary>Grants a lease that ends with its keys. Returns false if a lease with this id exists.</summary>
+    public static async Task<bool> TryGrantAsync(
+        ILoomStore store,
+        LeaseId id,
+        TimeSpan time,
+        LeaseTraits traits,
+        CancellationToken ct
+    )
+    {
+        try
+        {
+            await store.Leases.GrantAsync(time, id, traits | LeaseTraits.EndsWithKeys, ct).ConfigureAwait(false);
+            return true;
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.LeaseExists)
+        {
+            return false;
+        }
+    }
+
     /// <summary>
     /// Stops sharing a lease that a write has found gone. It has ended with its last key, by a revocation, or while the
     /// write waited.
@@ -176,17 +196,20 @@ internal sealed class SharedLeases
         {
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
-            LeaseGrant grant = await store
-                .Leases.GrantAsync(time, LeaseId.None, traits | LeaseTraits.EndsWithKeys, CancellationToken.None)
-                .ConfigureAwait(false);
+            LeaseId id;
+            do
+            {
+                id = LeaseIds.Draw(store.Time.GetUtcNow(), time);
+            } while (!await TryGrantAsync(store, id, time, traits, CancellationToken.None).ConfigureAwait(false));
+
             long clusterTime = store.ClusterTime;
             lock (gate)
             {
-                lease.Granted = grant.Id;
+                lease.Granted = id;
                 lease.GrantedAt = clusterTime;
             }
 
-            return grant.Id;
+            return id;
         }
         catch (Exception exception)
         {

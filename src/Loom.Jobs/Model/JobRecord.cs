@@ -66,6 +66,12 @@ internal sealed partial record JobRecord
     /// <summary>Orders the jobs that first became ready in the same revision (<see cref="Turn"/>).</summary>
     public long Sequence { get; set; }
 
+    /// <summary>
+    /// In the outcome of a child that a revert has written again, the revision at which the child ended. Otherwise it
+    /// is 0, and the revision of the outcome's key counts.
+    /// </summary>
+    public long OutcomeRevision { get; set; }
+
     public int Priority { get; set; }
 
     public int Attempts { get; set; }
@@ -366,6 +372,7 @@ internal sealed partial record JobRecord
         job.StopKeys = fields.Of(job.StopKeys);
         job.CheckChildrenAt = fields.Of(job.CheckChildrenAt);
         job.Causes = fields.Of(job.Causes);
+        job.OutcomeRevision = fields.Of(job.OutcomeRevision);
     }
 
     private string? ErrorToShow()

@@ -148,7 +148,9 @@ internal sealed class StepEntries
                     JobRecord outcome = JobRecord.Read(pair.Value) is { Kind: not null } read
                         ? read
                         : throw StepRecord.Lost(key);
-                    outcomes[key[Outcome.Length..]] = (outcome, pair.ModRevision.Number);
+                    long endedAt = outcome.OutcomeRevision > 0 ? outcome.OutcomeRevision : pair.ModRevision.Number;
+                    outcome.OutcomeRevision = 0;
+                    outcomes[key[Outcome.Length..]] = (outcome, endedAt);
                     Bytes += pair.Value.Length;
                     changes.Add(StepRecord.KeyOf(JobStepKind.Child, key[Outcome.Length..]));
                 }

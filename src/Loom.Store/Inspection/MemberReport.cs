@@ -72,6 +72,12 @@ internal sealed record MemberReport
 
     public long SizeInUseBytes { get; set; }
 
+    /// <summary>The bytes in use without the history.</summary>
+    public long LiveBytes { get; set; }
+
+    /// <summary>How many old versions and tombstones the member's memory can keep beside the live keys.</summary>
+    public long SpareVersions { get; set; }
+
     /// <summary>The quota, or 0 if there is no limit.</summary>
     public long QuotaBytes { get; set; }
 

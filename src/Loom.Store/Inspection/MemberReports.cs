@@ -40,6 +40,8 @@ internal static class MemberReports
             LogBytes = raft.LogBytes,
             SizeBytes = status.SizeBytes,
             SizeInUseBytes = status.SizeInUseBytes,
+            LiveBytes = status.LiveBytes,
+            SpareVersions = status.SpareVersions,
             QuotaBytes = status.QuotaBytes,
             DiskFreeBytes = status.DiskFreeBytes,
             ReadLeaseMilliseconds = (long)cluster.ReadLeaseDuration.TotalMilliseconds,

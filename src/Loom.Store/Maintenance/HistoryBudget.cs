@@ -32,8 +32,10 @@ internal readonly record struct HistoryBudget(long QuotaBytes, long UsedBytes, l
     /// How many bytes of old versions must be dropped because they take more than their share of the quota, with a
     /// margin so that the next compaction does not follow at once. It is 0 if they are within their share.
     /// </summary>
-    public long ExcessBytes =>
-        QuotaBytes > 0 && HistoryBytes > AllowedBytes ? Worthwhile(HistoryBytes - AllowedBytes) : 0;
+    public long ExcessBytes => IsExceeded ? Worthwhile(HistoryBytes - AllowedBytes) : 0;
+
+    /// <summary>Whether the old versions take more than their share of the quota.</summary>
+    public bool IsExceeded => QuotaBytes > 0 && HistoryBytes > AllowedBytes;
 
     private long AllowedBytes => (long)(ShareOfFreeQuota * Math.Max(0, QuotaBytes - (UsedBytes - HistoryBytes)));
 

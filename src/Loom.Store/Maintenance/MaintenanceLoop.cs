@@ -146,6 +146,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// <inheritdoc cref="HistoryRoom.LacksMemory"/>
     public bool LacksMemory => history.LacksMemory;
 
+    public long SpareVersions => history.SpareVersions;
+
     /// <inheritdoc cref="HistoryRoom.WriteBudget"/>
     public WorkBudget WriteBudget => history.WriteBudget;
 

@@ -164,6 +164,9 @@ public sealed record LoomStatus
     /// <summary>The part of <see cref="SizeInUseBytes"/> that is not history.</summary>
     internal long LiveBytes { get; init; }
 
+    /// <summary>How many old versions and tombstones the memory can keep beside the live keys.</summary>
+    internal long SpareVersions { get; init; }
+
     /// <summary>
     /// The limit of <see cref="SizeInUseBytes"/> at which puts are refused, or 0 if there is no limit.
     /// </summary>

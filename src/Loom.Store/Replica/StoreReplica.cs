@@ -208,6 +208,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 SizeBytes = sizes.TotalBytes,
                 SizeInUseBytes = sizes.InUseBytes,
                 LiveBytes = Math.Max(0, sizes.InUseBytes - state.HistoryBytes),
+                SpareVersions = maintenance.SpareVersions,
                 FaultTolerance = raft.Placement,
                 Warnings = Warnings(),
                 Damage = state.Records.Damage,

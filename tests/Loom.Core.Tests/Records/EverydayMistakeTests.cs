@@ -124,7 +124,7 @@ internal sealed class EverydayMistakeTests
         await using (await store.LockAsync("door"))
         {
             Assert.That(await store.NextIdAsync("ids"), Is.EqualTo(1));
-            Assert.That(await store.GetAsync<long>("ids"), Is.Positive);
+            Assert.That(await store.GetAsync<long>("loom/ids/ids"), Is.Positive);
         }
 
         await using LockHandle? again = await store.TryLockAsync("door");

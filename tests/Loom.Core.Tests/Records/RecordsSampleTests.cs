@@ -27,7 +27,7 @@ internal sealed partial class RecordsSampleTests
         // using Loom;
         LoomMap<long, Order> orders = store.Map<long, Order>("orders");
 
-        long id = await store.NextIdAsync("ids/order");
+        long id = await store.NextIdAsync("order");
         Revision inserted = await orders.InsertAsync(id, new Order("ann", 12m));
         await orders.UpdateAsync(id, old => old! with { Invoice = "2026-001" });
 
@@ -59,8 +59,8 @@ internal sealed partial class RecordsSampleTests
         // sample: records-counters
         await store.IncrementAsync("visits");
         long visits = await store.IncrementAsync("visits", 5);
-        long first = await store.NextIdAsync("ids/customer");
-        long second = await store.NextIdAsync("ids/customer");
+        long first = await store.NextIdAsync("customer");
+        long second = await store.NextIdAsync("customer");
         Console.WriteLine($"visits: {visits}, ids: {first} and {second}");
         // end
         Console.AssertPageShows(RecordsPage, "records-counters");
@@ -234,7 +234,7 @@ internal sealed partial class RecordsSampleTests
         // sample: commit
         // using Loom.Jobs;
         JobQueue shipping = new(store, "shipping");
-        long id = await store.NextIdAsync("ids/order");
+        long id = await store.NextIdAsync("order");
         await store.CommitAsync(async t =>
         {
             Item? stock = await t.GetAsync<Item>("stock/apple");

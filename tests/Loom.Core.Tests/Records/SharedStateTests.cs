@@ -62,6 +62,10 @@ internal sealed class SharedStateTests
             await store.Auth.AddUserAsync(name, "a password");
             await store.Auth.AddRoleAsync(name);
             await store.Auth.GrantPermissionAsync(name, new(PermissionKind.ReadWrite, KeyRange.Prefix(name + "/")));
+            await store.Auth.GrantPermissionAsync(
+                name,
+                new(PermissionKind.ReadWrite, KeyRange.Prefix($"loom/ids/{name}/"))
+            );
             await store.Auth.GrantRoleAsync(name, name);
         }
 

@@ -93,7 +93,7 @@ internal sealed class TypedStoreTests
         );
 
         Assert.That(ids.Order(), Is.EqualTo(Enumerable.Range(1, 1000)));
-        Assert.That(store.Local().Get("ids"u8.ToArray())!.Version, Is.EqualTo(10));
+        Assert.That(store.Local().Get("loom/ids/ids"u8.ToArray())!.Version, Is.EqualTo(10));
         Assert.That(await store.NextIdAsync("ids", blockSize: 1), Is.EqualTo(1001));
         Assert.That(await processes[1].NextIdAsync("ids", blockSize: 1), Is.EqualTo(1002));
     }

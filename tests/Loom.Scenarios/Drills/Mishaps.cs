@@ -101,6 +101,6 @@ internal sealed partial class Mishaps(Site site, Random random)
         await site.Clients.UntilWritesAsync(20);
     }
 
-    [GeneratedRegex(@"(?<=loom )revert .*--until-rev \d+")]
+    [GeneratedRegex(@"(?<=loom )revert .*--until-rev \d+( --deletes)?")]
     private static partial Regex Undo();
 }

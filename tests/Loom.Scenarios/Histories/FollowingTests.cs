@@ -378,7 +378,7 @@ public sealed class FollowingTests
         }
         catch (LoomException end)
         {
-            return new([.. keys.Where(key => key != "ids")], end);
+            return new([.. keys.Where(key => key != "loom/ids/ids")], end);
         }
 
         throw new InvalidOperationException("A watch has ended without a reason.");

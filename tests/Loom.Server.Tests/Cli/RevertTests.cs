@@ -1,5 +1,3 @@
-using System.Text;
-using Loom.Jobs;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Data;
 using Loom.TestNodes;
@@ -8,10 +6,8 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: one command undoes a mistake, keeps indexes right, and harms nothing that it does not name.</summary>
-internal sealed class RevertTests : WithMaps
+internal sealed class RevertTests : WithReverts
 {
-    private long Now => Node.Store.Status.Revision.Number;
-
     [Test]
     public async Task The_command_that_a_delete_prints_brings_a_whole_map_back_with_its_indexes_and_can_be_undone()
     {
@@ -68,7 +64,9 @@ internal sealed class RevertTests : WithMaps
         Ctl("--user root:pw role grant-permission r readwrite users/r/own/ --prefix");
 
         CommandRun deleted = await LoomAsync("del users/r/own/ --prefix --user ann:pw");
-        CommandRun reverted = await LoomAsync($"revert users/r/own/ --prefix --rev {good} --yes --user ann:pw");
+        string revert = $"revert users/r/own/ --prefix --rev {good} --yes --user ann:pw";
+        Assert.That((await LoomAsync(revert)).Error, Does.Contain("add --outside keep"));
+        CommandRun reverted = await LoomAsync(revert + " --outside keep");
 
         Assert.That((deleted.Output, reverted.Code), Is.EqualTo(("1\n", 0)), reverted.Error);
         Assert.That(await byEmail.EqualTo("ann@x").CountAsync(), Is.EqualTo(1));
@@ -101,7 +99,7 @@ internal sealed class RevertTests : WithMaps
         await LoomAsync("del customers/r/ --prefix");
 
         Assert.That(await OutputAsync("get", "customers", "7", "--rev", $"{good}"), Does.Contain("ann@x"));
-        CommandRun reverted = await LoomAsync($"revert customers 7 --map --rev {good} --yes");
+        CommandRun reverted = await LoomAsync($"revert customers 7 --map --rev {good} --outside keep --yes");
 
         Assert.That(KeysOf(await OutputAsync("records", "customers")), Is.EqualTo((string[])["7"]), reverted.Error);
         Assert.That((await FollowAsync(reverted)).Output, Does.EndWith("1 of 1 keys written\n"));
@@ -117,22 +115,6 @@ internal sealed class RevertTests : WithMaps
         await LoomAsync("del customers/ --prefix");
 
         Assert.That((await LoomAsync($"revert {name} --rev {good} --yes")).Code, Is.EqualTo(3));
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task A_backup_brings_erased_values_back_only_if_the_operator_says_so()
-    {
-        await PutAsync("cards/7", "4111-1111");
-        using Shell shell = new();
-        await LoomAsync($"backup save {shell.At("b")}");
-        await DeleteAsync("cards/7");
-        await LoomAsync("erase --yes --wait 1s");
-        string revert = $"revert cards/ --prefix --backup {shell.At("b")} --yes";
-
-        Assert.That((await LoomAsync(revert)).Error, Does.Contain("add --with-erased"));
-        Assert.That(All(), Has.None.StartsWith("cards/"));
-        Assert.That((await LoomAsync(revert + " --with-erased")).Output, Does.EndWith("1 of 1 keys written\n"));
     }
 
     [Test]
@@ -163,7 +145,7 @@ internal sealed class RevertTests : WithMaps
             run.Output,
             Does.Contain("come back: 1\n  a/deleted")
                 .And.Contain("old value: 1\n  a/changed")
-                .And.Contain("exist then: 1\n  a/added")
+                .And.Contain("without the mistake: 1\n  a/added")
         );
     }
 
@@ -180,26 +162,6 @@ internal sealed class RevertTests : WithMaps
         Assert.That((await LoomAsync($"revert a --at {time} --yes")).Code, Is.Zero);
         Assert.That(All(), Is.EqualTo((string[])["a=good"]));
         Assert.That((await LoomAsync("revert a --at -1h")).Error, Does.StartWith("error LOOM1012: "));
-    }
-
-    [Test]
-    public async Task Later_writes_jobs_and_keys_with_a_lease_stay()
-    {
-        await PutAsync("again", "old");
-        await PutAsync("plain", "old");
-        await Node.Store.PutAsync("session", 1, TimeSpan.FromHours(1));
-        await Node.Store.Jobs("mail").EnqueueAsync("sent", new JobOptions { Kind = "mail" });
-        CommandRun deleted = await CommandRun.OfAsync(["--endpoints", Node.Endpoint, "del", "a", "--from-key"]);
-        await PutAsync("again", "new");
-        await PutAsync("new", "new");
-
-        CommandRun run = await FollowAsync(deleted);
-
-        Assert.That(All(), Is.EqualTo((string[])["again=new", "new=new", "plain=old"]));
-        Assert.That(
-            run.Output,
-            Does.Contain("after the mistake: 1").And.Contain("time to live: 1").And.Contain("never reverted")
-        );
     }
 
     [Test]
@@ -222,19 +184,22 @@ internal sealed class RevertTests : WithMaps
     }
 
     [Test]
-    public async Task A_record_whose_unique_value_was_taken_later_is_named_and_the_others_come_back()
+    public async Task A_record_whose_unique_value_was_taken_later_holds_back_its_transaction_unless_that_is_split()
     {
         (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
         CommandRun deleted = await LoomAsync("del customers/r/ --prefix");
         await map.PutAsync(8, new("Other", "ann@x"));
 
-        CommandRun run = await FollowAsync(deleted);
+        CommandRun whole = await FollowAsync(deleted);
+        Assert.That((whole.Code, All().Length), Is.EqualTo((4, 1)));
+        Assert.That(whole.Error, Does.Contain("unique value").And.Contain("add --split"));
+        CommandRun run = await FollowAsync(deleted, "--split");
 
         Assert.That(
             (run.Code, await map.GetAsync(7), (await map.GetAsync(42))!.Name),
             Is.EqualTo((4, (Customer?)null, "Zoë"))
         );
-        Assert.That(run.Error, Does.Contain("1 keys were not reverted"));
+        Assert.That(run.Error, Does.Contain("1 keys are not reverted"));
     }
 
     [Test]
@@ -256,25 +221,6 @@ internal sealed class RevertTests : WithMaps
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_backup_serves_where_the_history_is_gone([Values] bool isEncrypted)
-    {
-        await AddCustomersAsync();
-        string[] before = All();
-        using Shell shell = new();
-        await LoomAsync($"backup key {shell.At("key")}");
-        string backup = shell.At("b") + (isEncrypted ? $" --backup-key-file {shell.At("key")}" : "");
-        await LoomAsync($"backup save {backup}");
-        await LoomAsync("del customers/ --prefix");
-        await CompactAsync(Now);
-
-        CommandRun run = await LoomAsync($"revert customers --map --backup {backup} --yes");
-
-        Assert.That(run.Code, Is.Zero, run.Error);
-        Assert.That(All(), Is.EqualTo(before));
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
     public async Task A_large_delete_asks_on_a_terminal([Values("y", "")] string answer)
     {
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => PutAsync($"a/{i}", "")));
@@ -286,24 +232,6 @@ internal sealed class RevertTests : WithMaps
         await job.EndAsync();
 
         Assert.That(All(), Has.Length.EqualTo(answer == "y" ? 0 : 100));
-    }
-
-    [Test]
-    public async Task A_counter_of_ids_does_not_go_back_unasked()
-    {
-        _ = await Node.Store.NextIdAsync("shop/ids", 1);
-        await Node.Store.PutAsync("shop/name", "good");
-        string revert = $"revert shop/ --prefix --rev {Now} --yes";
-        long given = await Node.Store.NextIdAsync("shop/ids", 1);
-        await Node.Store.PutAsync("shop/name", "bad");
-
-        CommandRun refused = await LoomAsync(revert);
-        CommandRun kept = await LoomAsync(revert + " --numbers keep");
-
-        Assert.That((refused.Code, kept.Code), Is.EqualTo((1, 0)), kept.Error);
-        Assert.That(refused.Error, Does.Contain("--numbers keep"));
-        Assert.That(All(), Does.Contain("shop/name=good"));
-        Assert.That(await Node.Store.NextIdAsync("shop/ids", 1), Is.EqualTo(given + 1));
     }
 
     [Test]
@@ -320,18 +248,6 @@ internal sealed class RevertTests : WithMaps
         await Node.Store.Leases.RevokeAsync(lease);
 
         Assert.That(All(), Is.EqualTo((string[])["k/permanent=same"]));
-    }
-
-    [Test]
-    public async Task A_deleted_counter_may_have_grown_so_it_does_not_come_back_unasked()
-    {
-        await Node.Store.PutAsync("a/ids", "5");
-        long good = Now;
-        await Node.Store.PutAsync("a/ids", "10");
-        await Node.Store.DeleteAsync("a/ids");
-
-        Assert.That((await LoomAsync($"revert a/ --prefix --rev {good} --yes")).Error, Does.Contain("--numbers keep"));
-        Assert.That(All(), Is.Empty);
     }
 
     [Test]
@@ -371,17 +287,4 @@ internal sealed class RevertTests : WithMaps
             Assert.That(refusal.Fix, Is.EqualTo(expected));
         }
     }
-
-    /// <summary>Runs the command that another one has printed as its undo.</summary>
-    private Task<CommandRun> FollowAsync(CommandRun run) =>
-        LoomAsync(run.Error.Split("to undo this: loom ")[1].Split('\n')[0] + " --yes");
-
-    private string[] All() =>
-        [
-            .. Node
-                .Store.Range(KeyRange.All)
-                .KeyValues.Select(pair =>
-                    $"{Encoding.Latin1.GetString(pair.Key.Span)}={Encoding.UTF8.GetString(pair.Value.Span)}"
-                ),
-        ];
 }

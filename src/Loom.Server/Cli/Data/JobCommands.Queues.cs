@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Jobs;
 using Loom.Platform;
+using Loom.Server.Cli.Revert;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
@@ -148,6 +149,7 @@ internal static partial class JobCommands
     {
         Command command = new("purge", "Forget all jobs of a queue that match, with their payloads; nothing is undone");
         JobFilterOptions options = new(command, needsState: true);
+        Option<bool> noUndo = command.Flag(UndoReach.Flag, UndoReach.FlagHelp);
         return OnQueue(common, command, async (parsed, session, queue) =>
         {
             JobFilter filter = options.Read(parsed);
@@ -162,8 +164,19 @@ internal static partial class JobCommands
                 );
             }
 
+            // Which payloads and journals go is known only afterwards, so the check assumes the whole queue.
+            string prefix = $"{JobKeys.Root}{queue.Name}/";
+            bool offersUndo = !parsed.GetValue(noUndo);
+            string source = offersUndo ? await UndoReach.RequireAsync(session, KeyRange.Prefix(prefix)) : "";
+            Revision before = await session.Client.ReadBarrierAsync();
             long removed = await queue.PurgeAsync(filter, session.CancellationToken);
             session.Data.LineOrJson(removed.ToString(CultureInfo.InvariantCulture), new JobPurgeOutput(removed));
+            if (offersUndo && removed > 0)
+            {
+                Revision after = await session.Client.ReadBarrierAsync();
+                string undo = RevertCommand.LineFor($"{ShellWord.Of(prefix)} --prefix", before.Number, after.Number);
+                session.Note($"note: to undo this: {undo} --deletes{source}{common.ConnectionWords(parsed)}");
+            }
         });
     }
 

@@ -91,9 +91,12 @@ internal static class KvCommands
             "--yes",
             $"on a terminal, do not ask before deleting {LargeDelete} keys or more"
         );
+        Option<bool> noUndo = command.Flag(UndoReach.Flag, UndoReach.FlagHelp);
         return common.SetAction(command, async (parsed, session) =>
         {
             DeleteOperation delete = options.Operation(parsed);
+            bool offersUndo = !delete.Range.IsSingle && !parsed.GetValue(noUndo);
+            string source = offersUndo ? await UndoReach.RequireAsync(session, delete.Range) : "";
             if (!parsed.GetValue(yes) && session.Context.Ask is { } ask && !delete.Range.IsSingle)
             {
                 await ConfirmAsync(session, delete.Range, ask);
@@ -102,35 +105,42 @@ internal static class KvCommands
             (DeleteResult response, long firstRevision) = await session.Client.WriteAsync(store =>
                 RangeDelete.RunAsync(store, delete, session)
             );
-            if (session.Data.IsJson)
-            {
-                session.Data.Json(
-                    new DeleteOutput(
-                        response.Revision.Number,
-                        response.DeletedCount,
-                        delete.IncludePrevious ? response.Previous.Select(pair => PairOutput.Of(pair)) : null
-                    )
-                );
-            }
-            else
-            {
-                session.Data.Line(response.DeletedCount.ToString(CultureInfo.InvariantCulture));
-                WritePairs(session.Data, response.Previous);
-            }
-
+            WriteDeleted(session.Data, response, delete.IncludePrevious);
             if (!delete.Range.IsSingle)
             {
                 await RangeDelete.NoteKeptCatalogAsync(session, delete.Range);
             }
 
-            if (response.DeletedCount > 1)
+            if (offersUndo && response.DeletedCount > 1)
             {
                 string undo = RevertCommand.LineFor(options.Words(parsed), firstRevision - 1, response.Revision.Number);
-                session.Note($"note: to undo this: {undo}{common.ConnectionWords(parsed)}");
+
+                // Between the steps of a large delete, others may have put keys, which its undo must keep.
+                string only = firstRevision < response.Revision.Number ? " --deletes" : "";
+                session.Note($"note: to undo this: {undo}{only}{source}{common.ConnectionWords(parsed)}");
             }
 
             return ExitCode.Ok;
         });
+    }
+
+    private static void WriteDeleted(DataWriter data, DeleteResult response, bool withPrevious)
+    {
+        if (data.IsJson)
+        {
+            data.Json(
+                new DeleteOutput(
+                    response.Revision.Number,
+                    response.DeletedCount,
+                    withPrevious ? response.Previous.Select(pair => PairOutput.Of(pair)) : null
+                )
+            );
+        }
+        else
+        {
+            data.Line(response.DeletedCount.ToString(CultureInfo.InvariantCulture));
+            WritePairs(data, response.Previous);
+        }
     }
 
     private static async Task ConfirmAsync(CommandSession session, KeyRange range, Func<string, bool> ask)

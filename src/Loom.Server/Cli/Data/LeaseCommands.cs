@@ -4,6 +4,7 @@ using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Data;
 
@@ -28,7 +29,7 @@ internal static class LeaseCommands
         new("lease", "Grant, renew and show leases; a lease that ends deletes its keys")
         {
             Grant(common),
-            WithId(common, new("revoke", "End a lease now, and delete its keys"), RevokeAsync),
+            Revoke(common),
             List(common),
             WithId(common, new("show", "Show the time left and the keys") { Aliases = { "timetolive" } }, ShowAsync),
             KeepAlive(common),
@@ -50,12 +51,27 @@ internal static class LeaseCommands
         });
     }
 
-    private static async Task RevokeAsync(ParseResult parsed, CommandSession session, LeaseId id)
+    private static Command Revoke(CommandLineOptions common)
     {
-        long revision = (
-            await session.Client.WriteAsync(store => store.Leases.RevokeAsync(id, session.CancellationToken))
-        ).Number;
-        session.Data.LineOrJson($"OK\t{revision}", new RevokeOutput(id.ToString(), revision));
+        Command command = new("revoke", "End a lease now, and delete its keys for good");
+        Option<bool> yes = command.Flag("--yes", "on a terminal, do not ask");
+        return WithId(common, command, async (parsed, session, id) =>
+        {
+            const string Question = "loom revert cannot bring back the keys of this lease. Revoke it?";
+            if (
+                !parsed.GetValue(yes)
+                && LeaseIds.ExpiryOf(id) is null
+                && session.Context.Ask?.Invoke(Question) == false
+            )
+            {
+                throw CommandException.Failure("nothing was revoked", "answer y, or add --yes");
+            }
+
+            Revision revision = await session.Client.WriteAsync(store =>
+                store.Leases.RevokeAsync(id, session.CancellationToken)
+            );
+            session.Data.LineOrJson($"OK\t{revision.Number}", new RevokeOutput(id.ToString(), revision.Number));
+        });
     }
 
     private static Command List(CommandLineOptions common)

@@ -46,11 +46,7 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
         string name,
         string text,
         CancellationToken token
-    )
-    {
-        DateTimeOffset now = TimeZoneInfo.ConvertTime(store.Time.GetUtcNow(), TimeZoneInfo.Local);
-        return await store.RevisionAtAsync(Parse(name, text, now), token);
-    }
+    ) => await store.RevisionAtAsync(Parse(name, text, NowOf(store)), token);
 
     /// <summary>Formats a time as the commands print it, in UTC.</summary>
     public static string Text(DateTimeOffset time) =>
@@ -112,15 +108,17 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
     public async Task<long?> ReadAsync(ParseResult parsed, CommandSession session) =>
         parsed.GetValue(time) is null
             ? NumberIn(parsed)
-            : await session.Client.ReadAsync(store => ReadAsync(parsed, store, session.CancellationToken));
+            : await session.Client.ReadAsync(store =>
+                Read(parsed, store).RevisionInAsync(store, session.CancellationToken)
+            );
 
-    /// <inheritdoc cref="ReadAsync(ParseResult, CommandSession)"/>
-    public async Task<long?> ReadAsync(ParseResult parsed, ILoomStore store, CancellationToken token)
+    /// <summary>Returns the point that the user has named. A relative time counts back from the store's clock.</summary>
+    public Moment Read(ParseResult parsed, ILoomStore store)
     {
         long? number = NumberIn(parsed);
         if (parsed.GetValue(time) is not { } text)
         {
-            return number;
+            return new Moment(null, number);
         }
 
         if (number is not null)
@@ -128,8 +126,11 @@ internal sealed class MomentOptions(string timeName, string revisionName, string
             throw CommandException.Usage($"{timeName} and {revisionName} exclude each other", "leave one out");
         }
 
-        return (await RevisionAtAsync(store, timeName, text, token)).Number;
+        return new Moment(Parse(timeName, text, NowOf(store)), null);
     }
+
+    private static DateTimeOffset NowOf(ILoomStore store) =>
+        TimeZoneInfo.ConvertTime(store.Time.GetUtcNow(), TimeZoneInfo.Local);
 
     /// <summary>
     /// Returns the revision that the user has given as a number, or null if that option is not given. As in etcdctl, 0

@@ -1,203 +1,199 @@
-using System.Buffers.Text;
-using Loom.Server.Cli.Shell;
+using Loom.Jobs;
+using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Rules;
 
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>What a revert does with a key that differs.</summary>
-internal enum RevertAction
+/// <summary>Decides what happens to each key of a mistake. It changes nothing in the store.</summary>
+/// <remarks>
+/// Wrong transactions that share a key form a group. A group goes back in one transaction, or stays as a whole. So what
+/// each transaction has kept true, such as the sum of a bank's accounts, is true at each revision of the revert.
+/// </remarks>
+internal sealed class RevertPlan(Mistake mistake, RevertScope scope, ILoomStore store, CancellationToken token)
 {
-    Restore,
-    Change,
-    Delete,
+    /// <summary>The max number of keys that a revert writes in one transaction.</summary>
+    public const int MaxGroupKeys = 10_000;
 
-    /// <summary>
-    /// The key is not reverted, because it was written again after the mistake that the revert undoes, and that write
-    /// may be right.
-    /// </summary>
-    KeepWrittenLater,
+    /// <summary>The max size of that transaction, which is within the default limit of a request.</summary>
+    public const int MaxGroupBytes = 1 << 20;
 
-    /// <summary>
-    /// The key stays, because it has or had a lease. Bringing back a session or a lock, or deleting one that is held,
-    /// would harm its holder.
-    /// </summary>
-    KeepExpiring,
-
-    /// <summary>
-    /// The key is not reverted, because it belongs to jobs or subscriptions. What those have done outside the store
-    /// cannot be reverted.
-    /// </summary>
-    KeepLoomsOwn,
-
-    /// <summary>
-    /// The key is not reverted, because its value is a number that would go down, and the operator has said that it may
-    /// be a counter of ids.
-    /// </summary>
-    KeepNumber,
-}
-
-/// <summary>Finds the writes that bring a range back to an earlier state. It changes nothing.</summary>
-internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisposable
-{
-    private const int MaxExamples = 10;
-
-    private readonly Dictionary<string, RevertedMap> maps = [];
+    private readonly Dictionary<ReadOnlyMemory<byte>, RevertedMap> maps = new(KeyEquality.Instance);
+    private readonly Dictionary<LeaseId, bool> leaseExists = [];
     private readonly HashSet<ReadOnlyMemory<byte>> mapsWithRecords = new(KeyEquality.Instance);
 
-    public WriteSpool Writes { get; } = new();
+    public Mistake Mistake => mistake;
 
-    public Dictionary<RevertAction, long> Counts { get; } =
-        Enum.GetValues<RevertAction>().ToDictionary(one => one, _ => 0L);
+    /// <summary>All keys of the mistake, in key order.</summary>
+    public TouchedKey[] Keys { get; } = [.. mistake.Keys.OrderBy(key => key.Key, ByteOrder.Instance)];
 
-    /// <summary>
-    /// The first few keys for each kind of thing that the revert does with a key, to show to the operator.
-    /// </summary>
-    public List<(RevertAction Action, string Key)> Examples { get; } = [];
+    /// <summary>The keys to write. Those of one array are written in one transaction.</summary>
+    public List<TouchedKey[]> Groups { get; } = [];
 
-    /// <summary>
-    /// The first key that holds a number which the revert may lower, or null if there is none. Such a number may be a
-    /// counter of ids.
-    /// </summary>
-    public string? LoweredNumber { get; private set; }
+    /// <summary>The number of keys to write, with the counters of ids.</summary>
+    public long Writes { get; private set; }
 
-    /// <summary>
-    /// Whether the revert leaves keys alone that hold a number which it would lower (<c>--numbers keep</c>).
-    /// </summary>
-    public bool KeepsNumbers { get; init; }
+    /// <summary>The queues into which jobs come back, and which are paused first.</summary>
+    public SortedSet<string> Queues { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>
-    /// Whether the reverted range has any key before the mistake, at its end, or now. It has none if the operator has
-    /// mistyped a name.
-    /// </summary>
-    public bool HasSeenKeys { get; private set; }
+    /// <summary>Whether a delete is too large to come back in one transaction.</summary>
+    public bool RestoresInSteps { get; private set; }
 
-    public async Task AddAsync(KeyRange range)
+    public static bool FitsOneTransaction(IReadOnlyCollection<TouchedKey> group) =>
+        group.Count == 1 || (group.Count <= MaxGroupKeys && group.Sum(key => key.RequestBytes) <= MaxGroupBytes);
+
+    public int Count(RevertAction action) => Keys.Count(key => key.Action == action);
+
+    /// <summary>Returns whether the key is in the plan only because a wrong transaction has also written a named key.</summary>
+    public bool IsOutside(TouchedKey key) =>
+        !scope.Names(key.Key) && (key.NeedsWrite || key.Action is RevertAction.WrittenLater or RevertAction.Tied);
+
+    public async Task DecideAsync()
     {
-        await foreach (KeyStates key in KeyStates.ReadAsync(range, good, bad, now))
+        foreach (TouchedKey key in Keys)
         {
-            HasSeenKeys = true;
-            MapPart part = MapKeys.PartOf(key.Key.Span, out int nameLength);
-            ReadOnlyMemory<byte> name = key.Key[..nameLength];
-            bool isRecord = part == MapPart.Record && !Backlog.HasKey(key.Key.Span);
-            if (isRecord && !mapsWithRecords.Contains(name))
+            if (MapKeys.PartOf(key.Key.Span, out int nameLength) == MapPart.Record)
             {
-                mapsWithRecords.Add(name.ToArray());
+                mapsWithRecords.Add(key.Key[..nameLength]);
             }
 
-            if (key.Differs && !IsNewVersionMark(key) && !(part == MapPart.Fill && await IsFillKeyAsync(key, name)))
+            key.Action = await ActionForAsync(key);
+        }
+
+        foreach (IGrouping<TouchedKey, TouchedKey> group in Keys.GroupBy(key => key.FindGroup()))
+        {
+            AddGroup([.. group]);
+        }
+
+        Writes = Keys.Count(key => key.NeedsWrite || key.Action == RevertAction.Raise);
+        Queues.UnionWith(
+            Keys.Where(key => key.Action is RevertAction.Restore or RevertAction.Change)
+                .Select(key => RevertedJobs.QueueOf(key.Key)?.Queue)
+                .OfType<string>()
+        );
+    }
+
+    public Operation OperationOf(TouchedKey key) =>
+        key.Action == RevertAction.Delete
+            ? new DeleteOperation(KeyRange.Single(key.Key))
+            : new PutOperation(key.Key, mistake.Values.Read(key.GoodValue)) { Lease = key.Good.Lease };
+
+    /// <summary>Returns an upper bound on the bytes that the revert's writes add to the store's data.</summary>
+    public async Task<long> MeasureAsync()
+    {
+        long bytes = 0;
+        foreach (PutOperation put in Keys.Where(key => key.NeedsWrite).Select(OperationOf).OfType<PutOperation>())
+        {
+            bytes += SpaceCost.Of(new PutCommand(put));
+            if (MapKeys.PartOf(put.Key.Span, out int nameLength) == MapPart.Record && !Backlog.HasKey(put.Key.Span))
             {
-                await AddAsync(key, isRecord ? await MapAsync(name) : null);
+                bytes += (await MapAsync(put.Key[..nameLength])).BytesOfEntries(put);
             }
         }
+
+        return bytes;
     }
 
-    public void Dispose() => Writes.Dispose();
-
-    /// <summary>
-    /// Returns whether the revert would delete the key <c>.version</c>. That key marks that its map has records of later
-    /// versions, and must outlive every such record.
-    /// </summary>
-    private static bool IsNewVersionMark(KeyStates key) => key.Good is null && key.Key.Span.EndsWith("/.version"u8);
-
-    /// <summary>
-    /// Returns whether a key with the shape of a fill key comes from the build of an index, and so is not reverted. That
-    /// index may have been dropped since. But its map then had records, which sort before their fill keys.
-    /// </summary>
-    private async ValueTask<bool> IsFillKeyAsync(KeyStates key, ReadOnlyMemory<byte> map) =>
-        (key.Good ?? key.Now) is null or { Value.IsEmpty: true }
-        && (mapsWithRecords.Contains(map) || await MapAsync(map) is not null);
-
-    private static RevertAction ActionFor(KeyStates key)
+    private void AddGroup(TouchedKey[] group)
     {
-        bool expires = KeyStates.Expires(key.Good) || KeyStates.Expires(key.Now);
-        return key switch
-        {
-            _ when Backlog.HasKey(key.Key.Span) => RevertAction.KeepLoomsOwn,
-            { WasWrittenLater: true } => RevertAction.KeepWrittenLater,
-            { Good: not null, Now: not null } => RevertAction.Change,
-            _ when expires => RevertAction.KeepExpiring,
-            { Good: null } => RevertAction.Delete,
-            _ => RevertAction.Restore,
-        };
-    }
-
-    private static long? NumberIn(KeyValue? pair) =>
-        pair is not null
-        && Utf8Parser.TryParse(pair.Value.Span, out long number, out int length)
-        && length == pair.Value.Length
-            ? number
-            : null;
-
-    /// <summary>
-    /// Returns whether reverting the key may lower the number that it holds. A key that is deleted now may have had a
-    /// higher number before its delete, unless that one delete is all that the revert undoes.
-    /// </summary>
-    private bool MayLowerNumber(KeyStates key) =>
-        key.Now is null
-            ? NumberIn(key.Good) is not null && (good.Store != now.Store || bad.Revision > good.Revision + 1)
-            : (key.Good is null ? 0 : NumberIn(key.Good)) < NumberIn(key.Now);
-
-    /// <summary>
-    /// Returns the lease that the reverted key gets, so that it expires if and only if it did before. That is its
-    /// current lease if it has one, and otherwise its old one. Returns null if it needs the old lease, and that has
-    /// ended.
-    /// </summary>
-    private async Task<LeaseId?> LeaseForAsync(KeyStates key)
-    {
-        if (!KeyStates.Expires(key.Good))
-        {
-            return LeaseId.None;
-        }
-
-        if (KeyStates.Expires(key.Now))
-        {
-            return key.Now!.Lease;
-        }
-
-        LeaseState old = await now.Store.Leases.GetAsync(key.Good!.Lease, includeKeys: false, now.Token);
-        return old.Exists ? key.Good.Lease : null;
-    }
-
-    private async Task AddAsync(KeyStates key, RevertedMap? map)
-    {
-        RevertAction action = ActionFor(key);
-        LeaseId? lease = action == RevertAction.Change ? await LeaseForAsync(key) : LeaseId.None;
-        action = lease is null ? RevertAction.KeepExpiring : action;
-        bool lowersNumber = map is null && action <= RevertAction.Delete && MayLowerNumber(key);
-        action = lowersNumber && KeepsNumbers ? RevertAction.KeepNumber : action;
-        if (++Counts[action] <= MaxExamples)
-        {
-            Examples.Add((action, DataWriter.Printable(key.Key)));
-        }
-
-        if (action is not (RevertAction.Restore or RevertAction.Change or RevertAction.Delete))
+        TouchedKey[] writes = Array.FindAll(group, key => key.NeedsWrite);
+        if (writes.Length == 0)
         {
             return;
         }
 
-        if (lowersNumber)
+        // A deleted key that has its old value again needs nothing more, as after a revert that was interrupted. After a
+        // put, the old value proves nothing: an account may have received 10 by mistake, and then have spent 10.
+        bool isDelete = !Array.Exists(group, key => key.WasPut);
+        TouchedKey[] builtOn = Array.FindAll(isDelete ? writes : group, IsBuiltOn);
+        if (builtOn.Length > 0)
         {
-            LoweredNumber ??= DataWriter.Printable(key.Key);
+            Array.ForEach(writes, key => key.Action = RevertAction.Tied);
+            Array.ForEach(builtOn, key => key.Action = RevertAction.WrittenLater);
+        }
+        else if (isDelete && !FitsOneTransaction(writes))
+        {
+            RestoresInSteps = true;
+            Groups.AddRange(writes.Chunk(1));
+        }
+        else
+        {
+            Groups.Add(writes);
+        }
+    }
+
+    private bool IsBuiltOn(TouchedKey key) => key.WasWrittenLater && key.Role != KeyRole.Claim && WasHarmed(key);
+
+    /// <summary>Returns whether the wrong transactions, taken together, have had an effect on the key.</summary>
+    private bool WasHarmed(TouchedKey key) => key.WasWrittenBetween || Unexpired(key.Good) != Unexpired(key.Wrong);
+
+    private KeyState Unexpired(KeyState state) => mistake.HasExpired(state) ? default : state;
+
+    private async ValueTask<RevertAction> ActionForAsync(TouchedKey key) =>
+        key.Role switch
+        {
+            KeyRole.IdCounter when mistake.Counters[key].Now < mistake.Counters[key].Highest => RevertAction.Raise,
+            KeyRole.IdCounter => RevertAction.None,
+            _ when key.Good == key.Now => RevertAction.None,
+            KeyRole.Claim => RevertAction.Claim,
+            KeyRole.Mark when key.Now.Exists || key.WasWrittenLater => RevertAction.None,
+            KeyRole.Fill when await IsOfIndexBuildAsync(key) => RevertAction.None,
+            _ when mistake.HasExpired(key.Good) && !key.Now.Exists => RevertAction.Expired,
+            _ when !WasHarmed(key) => RevertAction.None,
+            _ when !Unexpired(key.Good).Exists => RevertAction.Delete,
+            _ when await HasEndedAsync(key.Good.Lease) => ActionWithoutLease(key),
+            _ => key.Now.Exists ? RevertAction.Change : RevertAction.Restore,
+        };
+
+    /// <summary>Decides for a key whose earlier lease has ended. If the key has another lease now, it keeps that.</summary>
+    private static RevertAction ActionWithoutLease(TouchedKey key)
+    {
+        if (key.Now.Lease == LeaseId.None)
+        {
+            return RevertAction.LeaseEnded;
         }
 
-        RevertWrite write = new(key.Key, key.Now?.ModRevision.Number ?? 0, key.Good?.Value) { Lease = lease!.Value };
-        Writes.Add(write, map);
+        key.Good = key.Good with { Lease = key.Now.Lease };
+        return key.Good == key.Now ? RevertAction.None : RevertAction.Change;
+    }
+
+    /// <summary>Returns whether a lease is gone for good. That of a time to live is not, because it can be granted again.</summary>
+    private async ValueTask<bool> HasEndedAsync(LeaseId lease)
+    {
+        if (lease == LeaseId.None || LeaseIds.ExpiryOf(lease) is not null)
+        {
+            return false;
+        }
+
+        if (!leaseExists.TryGetValue(lease, out bool exists))
+        {
+            exists = (await store.Leases.GetAsync(lease, includeKeys: false, token)).Exists;
+            leaseExists[lease] = exists;
+        }
+
+        return !exists;
     }
 
     /// <summary>
-    /// Returns the indexes of the map with this name, or null if it has none. Its records are then reverted like any
-    /// other keys.
+    /// Returns whether a key with the form of a fill key comes from the build of an index. That index may have been
+    /// dropped since. But its map then had records, which sort before their fill keys.
     /// </summary>
-    private async ValueTask<RevertedMap?> MapAsync(ReadOnlyMemory<byte> name)
+    private async ValueTask<bool> IsOfIndexBuildAsync(TouchedKey key)
     {
-        string id = Convert.ToHexString(name.Span);
-        if (!maps.TryGetValue(id, out RevertedMap? map))
+        _ = MapKeys.PartOf(key.Key.Span, out int nameLength);
+        ReadOnlyMemory<byte> map = key.Key[..nameLength];
+        return key.GoodValue.Length == 0 && (mapsWithRecords.Contains(map) || (await MapAsync(map)).HasIndexes);
+    }
+
+    private async ValueTask<RevertedMap> MapAsync(ReadOnlyMemory<byte> name)
+    {
+        if (!maps.TryGetValue(name, out RevertedMap? map))
         {
-            map = await RevertedMap.ReadAsync(new MapKeys(name), now);
-            maps[id] = map;
+            map = await RevertedMap.ReadAsync(new MapKeys(name), store, token);
+            maps[name] = map;
         }
 
-        return map.HasIndexes ? map : null;
+        return map;
     }
 }

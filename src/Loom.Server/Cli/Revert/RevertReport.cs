@@ -1,39 +1,125 @@
+using System.Text.Json;
+using Loom.Platform;
 using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Revert;
 
-/// <summary>Tells the operator what a revert will do, and what it leaves as it is.</summary>
-internal static class RevertReport
+/// <summary>Tells the operator what a revert will do, what it has done, and what is not back.</summary>
+internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool listsAll)
 {
-    public static void WritePlan(CommandSession session, RevertPlan plan)
+    private const int MaxExamples = 10;
+
+    private int NotBack =>
+        plan.Keys.Count(key =>
+            key.Action
+                is RevertAction.WrittenLater
+                    or RevertAction.Tied
+                    or RevertAction.LeaseEnded
+                    or RevertAction.Refused
+        );
+
+    public void WritePlan()
     {
-        if (session.Data.IsJson)
+        foreach (RevertAction action in Enum.GetValues<RevertAction>().Where(one => one != RevertAction.None))
+        {
+            WriteKeys(action);
+        }
+
+        session.Context.Output.Flush();
+        if (plan.Mistake.LaterTransactions > 0)
+        {
+            session.Note(
+                $"note: this also undoes {plan.Mistake.LaterTransactions} later transactions that have built on the mistake"
+            );
+        }
+
+        if (plan.RestoresInSteps)
+        {
+            session.Note(
+                "note: the deleted keys are too many for one transaction, so readers see them come back in steps"
+            );
+        }
+
+        foreach (string queue in plan.Queues)
+        {
+            session.Note(
+                $"note: the revert pauses the queue {queue}, because a job that comes back may have run already. Check its jobs, and then run: loom jobs resume {ShellWord.Of(queue)}"
+            );
+        }
+
+        foreach (TouchedKey key in plan.Keys.Where(key => key is { Action: RevertAction.Raise, Now.Exists: true }))
+        {
+            session.Note(
+                $"warning: processes may have reserved ids a second time while {DataWriter.Printable(key.Key)} was too low. Restart them after the revert, so that they drop those ids"
+            );
+        }
+    }
+
+    public void WriteResult(RevertRun run, long to, string? undo)
+    {
+        WriteKeys(RevertAction.Refused);
+        IEnumerable<RevertKeyOutput> keys = plan
+            .Keys.Where(key => key.Action != RevertAction.None)
+            .Select(key => new RevertKeyOutput(
+                DataWriter.Printable(key.Key),
+                JsonNamingPolicy.CamelCase.ConvertName(key.Action.ToString()),
+                plan.IsOutside(key)
+            ));
+        session.Data.LineOrJson(
+            plan.Writes + NotBack == 0 ? "nothing to revert" : $"{run.Written} of {plan.Writes} keys written",
+            new RevertOutput(
+                to,
+                plan.Count(RevertAction.Restore),
+                plan.Count(RevertAction.Change),
+                plan.Count(RevertAction.Delete),
+                plan.Count(RevertAction.Expired),
+                NotBack,
+                run.Written,
+                [.. plan.Queues],
+                undo,
+                listsAll ? keys : null
+            )
+        );
+        if (undo is not null)
+        {
+            session.Note($"note: to undo this: {undo}");
+        }
+    }
+
+    /// <summary>Throws if a key of the mistake stays as it is, so that the exit code 0 always means that all is back.</summary>
+    public void RequireAllBack(RevertRun run)
+    {
+        if (NotBack > 0)
+        {
+            throw new CommandException(
+                ExitCode.CompareFailed,
+                string.Join("; ", run.Reasons.Prepend($"{NotBack} keys are not reverted")),
+                run.Reasons.Count > 0
+                    ? "remove that cause, and run the command again. To revert the other keys of those transactions now, add --split"
+                    : "correct them by hand. --list names them all, and loom history KEY shows their values"
+            );
+        }
+    }
+
+    private void WriteKeys(RevertAction action)
+    {
+        int count = plan.Count(action);
+        if (count == 0 || session.Data.IsJson)
         {
             return;
         }
 
-        foreach (
-            IGrouping<RevertAction, string> keys in plan
-                .Examples.ToLookup(one => one.Action, one => one.Key)
-                .OrderBy(one => one.Key)
-        )
+        int shown = listsAll ? count : MaxExamples;
+        session.Data.Line($"{Heading(action)}: {count}");
+        foreach (TouchedKey key in plan.Keys.Where(key => key.Action == action).Take(shown))
         {
-            long count = plan.Counts[keys.Key];
-            session.Data.Line($"{Heading(keys.Key)}: {count}");
-            foreach (string key in count > keys.Count() ? keys.Append($"and {count - keys.Count()} more") : keys)
-            {
-                session.Data.Line("  " + key);
-            }
+            session.Data.Line($"  {DataWriter.Printable(key.Key)}{(plan.IsOutside(key) ? "\t(outside)" : "")}");
         }
-    }
 
-    public static void WriteWarnings(CommandSession session, RevertPlan plan)
-    {
-        if (plan.Counts[RevertAction.KeepWrittenLater] > 0)
+        if (count > shown)
         {
-            session.Note(
-                "note: a later write may have built on a wrong value. Look at each key that stays with: loom history KEY"
-            );
+            session.Data.Line($"  and {count - shown} more, which --list shows");
         }
     }
 
@@ -42,12 +128,14 @@ internal static class RevertReport
         {
             RevertAction.Restore => "keys that come back",
             RevertAction.Change => "keys that get their old value",
-            RevertAction.Delete => "keys that are deleted, because they did not exist then",
-            RevertAction.KeepWrittenLater => "keys that stay, because they were written again after the mistake",
-            RevertAction.KeepExpiring =>
-                "keys that stay as they are, because they have or had a lease or a time to live",
-            RevertAction.KeepNumber => "keys that stay, because their number may go down",
-            _ => "keys of jobs and subscriptions, which are never reverted: what they have done stays done",
+            RevertAction.Delete => "keys that are deleted, because they would not exist without the mistake",
+            RevertAction.Raise => "counters of ids that rise to their highest number",
+            RevertAction.Expired => "keys that stay deleted, because their time to live is over",
+            RevertAction.Claim => "keys of locks and workers, which are left to their processes",
+            RevertAction.WrittenLater => "keys that stay, because they were written again after the mistake",
+            RevertAction.Tied => "keys that stay, because they share a wrong transaction with those",
+            RevertAction.LeaseEnded => "keys that cannot come back, because their lease has ended",
+            _ => "keys whose transaction the cluster has refused",
         };
 }
 
@@ -59,11 +147,13 @@ internal sealed record RevertOutput(
     long Restored,
     long Changed,
     long Deleted,
-    long KeptWrittenLater,
-    long KeptExpiring,
-    long KeptJobs,
-    long KeptNumbers,
+    long Expired,
+    long NotReverted,
     long Written,
-    long Conflicts,
-    string? Undo
+    string[] PausedQueues,
+    string? Undo,
+    IEnumerable<RevertKeyOutput>? Keys
 ) : IJsonOutput;
+
+/// <summary>One key in the JSON output of <c>loom revert --list</c>.</summary>
+internal sealed record RevertKeyOutput(string Key, string Action, bool Outside);

@@ -8,15 +8,12 @@ internal sealed class RevertedMap(MapKeys keys, StoredIndex[] indexes)
     /// <summary>Whether the map has indexes. If not, its keys may be plain keys that only look like those of a map.</summary>
     public bool HasIndexes => indexes.Length > 0;
 
-    public static async Task<RevertedMap> ReadAsync(MapKeys keys, StoreAt now)
+    public static async Task<RevertedMap> ReadAsync(MapKeys keys, ILoomStore store, CancellationToken token)
     {
         try
         {
             RangeQuery query = StoredIndex.Query(keys.Records);
-            return new(
-                keys,
-                StoredIndex.ReadAll(await now.Store.RangeAsync(query, ReadConsistency.Linearizable, now.Token))
-            );
+            return new(keys, StoredIndex.ReadAll(await store.RangeAsync(query, ReadConsistency.Linearizable, token)));
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {

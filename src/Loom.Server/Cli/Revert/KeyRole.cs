@@ -1,0 +1,58 @@
+using Loom.Jobs;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.Server.Cli.Revert;
+
+/// <summary>What a key is for. A revert treats only <see cref="Data"/> as a part of its transaction.</summary>
+internal enum KeyRole
+{
+    /// <summary>A key of the application, or of a job.</summary>
+    Data,
+
+    /// <summary>The counter of <c>NextIdAsync</c>, which may only rise.</summary>
+    IdCounter,
+
+    /// <summary>
+    /// A note of Loom's own, such as the position of a subscription or the pause of a queue. It comes back if it is
+    /// missing. Otherwise it stays, because what it records has happened.
+    /// </summary>
+    Mark,
+
+    /// <summary>
+    /// A key that stands for a running process, such as a claim of a lock. Deleting it would give the lock two holders,
+    /// and bringing it back would block the lock.
+    /// </summary>
+    Claim,
+
+    /// <summary>A key with the form of those with which the store builds an index.</summary>
+    Fill,
+}
+
+internal static class KeyRoles
+{
+    public static KeyRole Of(ReadOnlyMemory<byte> key, KeyValue? pair)
+    {
+        if (pair is { Lease.Number: not 0 and long lease } && key.Span.EndsWith(LockQueue.SuffixOf(lease).Span))
+        {
+            return KeyRole.Claim;
+        }
+
+        if (RevertedJobs.QueueOf(key) is { } queue)
+        {
+            return queue.Control.IdOf(key) switch
+            {
+                QueueControl.Paused or QueueControl.Turn => KeyRole.Mark,
+                _ => queue.Worker.Has(key) ? KeyRole.Claim : KeyRole.Data,
+            };
+        }
+
+        return key.Span switch
+        {
+            var name when IdBlocks.IsCounter(name) => KeyRole.IdCounter,
+            var name when Backlog.HasKey(name) || name.EndsWith("/.version"u8) => KeyRole.Mark,
+            var name when MapKeys.PartOf(name, out _) == MapPart.Fill => KeyRole.Fill,
+            _ => KeyRole.Data,
+        };
+    }
+}
