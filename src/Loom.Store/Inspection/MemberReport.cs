@@ -78,6 +78,12 @@ internal sealed record MemberReport
     /// <summary>How many old versions and tombstones the member's memory can keep beside the live keys.</summary>
     public long SpareVersions { get; set; }
 
+    /// <summary>The place of the archive, or null unless there is one that has a base and keeps up with the writes.</summary>
+    public string? CurrentArchive { get; set; }
+
+    /// <summary>The earliest time from which the archive leads to the present, or null if there is none.</summary>
+    public DateTimeOffset? ArchivedFrom { get; set; }
+
     /// <summary>The quota, or 0 if there is no limit.</summary>
     public long QuotaBytes { get; set; }
 

@@ -42,6 +42,9 @@ internal static class MemberReports
             SizeInUseBytes = status.SizeInUseBytes,
             LiveBytes = status.LiveBytes,
             SpareVersions = status.SpareVersions,
+            ArchivedFrom = status.Archive?.From,
+            CurrentArchive =
+                status.Archive is { From: not null } archive && archive.Warning() is null ? archive.Place : null,
             QuotaBytes = status.QuotaBytes,
             DiskFreeBytes = status.DiskFreeBytes,
             ReadLeaseMilliseconds = (long)cluster.ReadLeaseDuration.TotalMilliseconds,

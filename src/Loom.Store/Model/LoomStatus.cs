@@ -167,6 +167,9 @@ public sealed record LoomStatus
     /// <summary>How many old versions and tombstones the memory can keep beside the live keys.</summary>
     internal long SpareVersions { get; init; }
 
+    /// <summary>The state of the continuous backups, or null if this replica has no place for them.</summary>
+    internal ArchiveStatus? Archive { get; init; }
+
     /// <summary>
     /// The limit of <see cref="SizeInUseBytes"/> at which puts are refused, or 0 if there is no limit.
     /// </summary>

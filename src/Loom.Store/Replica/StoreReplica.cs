@@ -209,6 +209,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 SizeInUseBytes = sizes.InUseBytes,
                 LiveBytes = Math.Max(0, sizes.InUseBytes - state.HistoryBytes),
                 SpareVersions = maintenance.SpareVersions,
+                Archive = Archive,
                 FaultTolerance = raft.Placement,
                 Warnings = Warnings(),
                 Damage = state.Records.Damage,

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Loom.Platform;
+using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
@@ -118,15 +119,37 @@ internal sealed class RevertCommand(
     {
         Moment good = options.Good.Read(parsed, store);
         Moment end = options.End.Read(parsed, store);
-        //ARCHIVE
+        if (backup is not null)
+        {
+            return await ReadArchiveAsync(store, mistake, good, end);
+        }
+
         long start = await good.RevisionInAsync(store, token) ?? throw RevertChecks.NoStart();
         await mistake.ReadAsync(new HistoryChanges(session, store, start), end);
         return start;
     }
 
+    private async Task<long> ReadArchiveAsync(LoomClient store, Mistake mistake, Moment good, Moment end)
+    {
+        ulong cluster = (await ReportCalls.ReadAsync(session.Client)).ClusterId;
+        LoomBackupKeys? keys = await LocalFiles.RunAsync(() => options.BackupKey.Load(parsed, session));
+        using BackupInput input = await BackupInput.OpenAsync(backup!, session);
+        using ArchivedRevisions archive = new(input.Source, keys, cluster, token);
+        session.Progress.Show("Reading the backup", share: null);
+        await archive.OpenAsync(good);
+        long start = archive.Revision;
+        if (end.Revision < start || end.Time < (good.Time ?? archive.Time))
+        {
+            throw RevertChecks.EndsBeforeStart();
+        }
+
+        await mistake.ReadAsync(new ArchiveChanges(archive, session, store, scope.Splits), end);
+        return start;
+    }
+
     private async Task<CommandException> HistoryIsGoneAsync(string problem)
     {
-        string? archive = UndoReach.ArchiveOf(await ReportCalls.ReadAsync(session.Client));
+        string? archive = (await ReportCalls.ReadAsync(session.Client)).CurrentArchive;
         string fix = (backup, archive) switch
         {
             (not null, _) =>

@@ -20,9 +20,6 @@ internal static class UndoReach
     /// <summary>History is dropped in steps of a tenth, so a delete needs this much more room than its own size.</summary>
     private const double Margin = 1.1;
 
-    /// <summary>Returns the place of the cluster's archive, or null if it has none.</summary>
-    public static string? ArchiveOf(MemberReport status) => null;
-
     /// <summary>Throws if a delete of this range could not be undone.</summary>
     /// <returns>The words that its undo needs to read from the archive, or nothing if the history will serve.</returns>
     public static async Task<string> RequireAsync(CommandSession session, KeyRange range)
@@ -47,7 +44,7 @@ internal static class UndoReach
             return "";
         }
 
-        return ArchiveOf(status) is { } place
+        return status.CurrentArchive is { } place
             ? $" --backup {ShellWord.Of(place)}"
             : throw CommandException.Failure(
                 $"nothing was deleted: this delete could not be undone, because its history would not fit into {limit}, and no archive is up to date",

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Revert;
 
@@ -13,7 +14,7 @@ internal sealed class ValueSpool : IDisposable
     private const int TagBytes = 16;
 
     private readonly AesGcm cipher = new(RandomNumberGenerator.GetBytes(32), TagBytes);
-    private readonly FileStream file = CreateNamelessFile();
+    private readonly FileStream file = ScratchFile.Create(Path.GetTempPath());
     private long end;
 
     public Place Add(ReadOnlySpan<byte> value)
@@ -21,8 +22,7 @@ internal sealed class ValueSpool : IDisposable
         Place place = new(end, value.Length);
         byte[] stored = new byte[TagBytes + value.Length];
         cipher.Encrypt(NonceOf(place), value, stored.AsSpan(TagBytes), stored.AsSpan(0, TagBytes));
-        file.Position = end;
-        file.Write(stored);
+        RandomAccess.Write(file.SafeFileHandle, stored, end);
         end += stored.Length;
         return place;
     }
@@ -30,8 +30,9 @@ internal sealed class ValueSpool : IDisposable
     public byte[] Read(Place place)
     {
         byte[] stored = new byte[TagBytes + place.Length];
-        file.Position = place.Offset;
-        file.ReadExactly(stored);
+
+        // A short read fails the check of the tag.
+        _ = RandomAccess.Read(file.SafeFileHandle, stored, place.Offset);
         byte[] value = new byte[place.Length];
         cipher.Decrypt(NonceOf(place), stored.AsSpan(TagBytes), stored.AsSpan(0, TagBytes), value);
         return value;
@@ -41,15 +42,6 @@ internal sealed class ValueSpool : IDisposable
     {
         file.Dispose();
         cipher.Dispose();
-    }
-
-    /// <summary>Opens a file and deletes its name, so that the system frees it however this process ends.</summary>
-    private static FileStream CreateNamelessFile()
-    {
-        string path = Path.GetTempFileName();
-        FileStream opened = new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 0);
-        File.Delete(path);
-        return opened;
     }
 
     private static byte[] NonceOf(Place place)
