@@ -89,7 +89,7 @@ public sealed class ArchiveRevertTests
         await RunAsync(cluster, "compact --all");
         await RunAsync(
             cluster,
-            $"revert a --rev 1 --deletes --yes --backup {ArchiveOf(cluster)} --backup-key-file {KeyOf(cluster)}"
+            $"revert a --rev 2 --deletes --yes --backup {ArchiveOf(cluster)} --backup-key-file {KeyOf(cluster)}"
         );
 
         Assert.That((await ListAsync(cluster)).Generations, Has.Exactly(2).Items);
@@ -114,6 +114,9 @@ public sealed class ArchiveRevertTests
 
         await cluster.StartAsync("--backup-dir", ArchiveOf(cluster), "--backup-key-file", KeyOf(cluster));
         await using LoomClient client = Probes.ClientOf(cluster.Members);
+
+        // A cluster starts its archive with its first write.
+        await client.PutAsync("started", true);
         await UntilArchivedAsync(cluster, client);
     }
 

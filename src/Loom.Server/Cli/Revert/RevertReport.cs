@@ -85,6 +85,11 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
         {
             session.Note($"note: to undo this: {undo}");
         }
+
+        if (run.HasOthersBetween)
+        {
+            session.Note("note: that undo also covers what others have written to this range during the revert");
+        }
     }
 
     /// <summary>Throws if a key of the mistake stays as it is, so that the exit code 0 always means that all is back.</summary>

@@ -26,6 +26,9 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
     /// <summary>The revision of the last such transaction.</summary>
     public long LastRevision { get; private set; }
 
+    /// <summary>Whether other clients have written between the first and the last transaction.</summary>
+    public bool HasOthersBetween { get; private set; }
+
     /// <summary>Why the cluster has refused groups, as text for the operator.</summary>
     public SortedSet<string> Reasons { get; } = new(StringComparer.Ordinal);
 
@@ -200,6 +203,7 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
             }
 
             Written += keys.Length;
+            HasOthersBetween |= LastRevision > 0 && result.Revision.Number > LastRevision + 1;
             LastRevision = result.Revision.Number;
             FirstRevision = FirstRevision == 0 ? LastRevision : FirstRevision;
             return null;
