@@ -211,7 +211,7 @@ tests:
           - exp_labels: {severity: warning, job: loom, instance: a}
             exp_annotations:
               summary: One flush in a hundred on a takes more than 250 ms.
-              description: Each write waits for flushes. Give the data directory a faster disk, or one of its own.
+              description: Each write waits for flushes. Give the data directory a faster disk, or one of its own. If all members have this alert, their probes stay green.
 
   - name: "LoomQuotaNearlyReached: a quota of 0 is no limit"
     interval: 1m
@@ -243,7 +243,7 @@ tests:
           - exp_labels: {severity: critical, job: loom, kind: NOSPACE}
             exp_annotations:
               summary: The alarm NOSPACE is active in loom.
-              description: Puts are refused. Run loom status, which names the member and says what to do.
+              description: Puts are refused, and load balancers still send traffic. Run loom status, which names the member and says what to do.
 
   - name: "LoomRecordsDamaged: only the member that has it"
     interval: 1m

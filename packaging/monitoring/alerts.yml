@@ -106,7 +106,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One flush in a hundred on {{ $labels.instance }} takes more than 250 ms.
-          description: Each write waits for flushes. Give the data directory a faster disk, or one of its own.
+          description: Each write waits for flushes. Give the data directory a faster disk, or one of its own. If all members have this alert, their probes stay green.
 
       - alert: LoomQuotaNearlyReached
         expr: max by (job) (loom_store_size_live_bytes / (loom_store_quota_bytes > 0)) > 0.8
@@ -122,7 +122,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The alarm {{ $labels.kind }} is active in {{ $labels.job }}.
-          description: Puts are refused. Run loom status, which names the member and says what to do.
+          description: Puts are refused, and load balancers still send traffic. Run loom status, which names the member and says what to do.
 
       - alert: LoomRecordsDamaged
         expr: loom_store_damaged > 0

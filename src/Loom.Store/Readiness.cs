@@ -5,13 +5,11 @@ using Loom.Store.Model;
 namespace Loom;
 
 /// <summary>
-/// Defines "ready" for <c>/readyz</c>, for the health check <c>loom-ready</c> and for the hello of a client. Each
-/// method returns the reason why the member is not ready, or null.
+/// Says what a replica knows by itself about its readiness (rule N7). Each method returns a reason, or null.
 /// </summary>
 /// <remarks>
-/// Ready means that a write would succeed (rule N7). Nothing here asks another member. The two probes also pass a read
-/// barrier, because only that shows that a replica is up to date. The hello does not, because each client sends one
-/// often, and its own calls reveal a slow server.
+/// Nothing here asks another member. That suffices for the hello of a client, which compares its servers by itself. A
+/// load balancer does not compare, so <see cref="ReadinessProbe"/> does it for the probes.
 /// </remarks>
 internal static class Readiness
 {
@@ -21,7 +19,7 @@ internal static class Readiness
 
     private static readonly byte[] AnyKey = [0];
 
-    /// <summary>Returns why callers should use another member, or null if this one is ready.</summary>
+    /// <summary>Returns why this replica should get no calls, however the other servers are, or null.</summary>
     public static string? Refusal(ILoomReplica store, bool isStopping)
     {
         if (isStopping)
@@ -55,8 +53,21 @@ internal static class Readiness
             return raft.Problem ?? unread;
         }
 
-        return raft.LogPause ?? raft.ApplyPause ?? raft.Stall ?? (store.IsImporting() ? NodeErrors.ImportRuns : null);
+        // An orchestrator may restart a member that is ready, and this one may hold the last copy of the data.
+        if (raft.HasLostFiles)
+        {
+            return raft.Stall;
+        }
+
+        return store.IsImporting() ? NodeErrors.ImportRuns : null;
     }
+
+    /// <summary>
+    /// Returns why writes wait on this replica, or null. A wait for the quorum does not count, because writes through
+    /// any other server need the same quorum.
+    /// </summary>
+    public static string? OwnStall(RaftNodeStatus raft) =>
+        raft.LogPause ?? raft.ApplyPause ?? (raft.Wait?.Cause == StallCause.Quorum ? null : raft.Stall);
 
     /// <summary>
     /// Returns why this member is not part of a working cluster, or null. An election does not count, because it

@@ -6,7 +6,7 @@ using NUnit.Framework;
 
 namespace Loom.Scenarios;
 
-/// <summary>Members that are sick but not dead (N7): no probe is green, each names the cause, and callers go elsewhere.</summary>
+/// <summary>Members that are sick but not dead (N7): a probe names the cause, and fails if callers can go elsewhere.</summary>
 [Category(Tier.Slow)]
 [NonParallelizable] // An election on a busy machine would end the faults that these tests set up.
 public sealed class SickMemberTests
@@ -78,6 +78,85 @@ public sealed class SickMemberTests
         Assert.That((await DoctorAsync(cluster)).Output, Does.Contain("disk-slow"));
     }
 
+    [TestCase(1100)]
+    [TestCase(3000, Category = Tier.Full)]
+    public async Task Slow_disks_everywhere_fail_no_probe_and_no_call_through_the_balancer(int flush)
+    {
+        using ProcessCluster cluster = await WithSickDisksAsync();
+        await Task.WhenAll(cluster.Members.Select(Probes.UntilGreenAsync));
+        using HaproxyProcess balancer = HaproxyProcess.StartFromPage(cluster);
+        await Wait.UntilAsync(() => ThroughAsync(balancer, "put", "a", "1"), run => run.Code == 0);
+        cluster.Members.ToList().ForEach(member => member.Disk!.Delay(TimeSpan.FromMilliseconds(flush)));
+
+        Task writes = Task.WhenAll(WriteAsync(), WriteAsync(), WriteAsync());
+        List<(bool IsGreen, string Text)> checks = [];
+        await Wait.UntilAsync(ProbeAllAsync, isDone => isDone);
+
+        await writes;
+        Assert.That(checks.Where(check => !check.IsGreen), Is.Empty, $"of {checks.Count} checks");
+        Assert.That(balancer.Output, Does.Not.Contain("is DOWN"));
+
+        async Task<bool> ProbeAllAsync()
+        {
+            checks.AddRange(await Task.WhenAll(cluster.Members.Select(member => member.ProbeAsync())));
+            return writes.IsCompleted;
+        }
+
+        async Task WriteAsync()
+        {
+            for (int i = 0; i < 3; i++)
+            {
+                CommandRun put = await ThroughAsync(balancer, "put", "a", "slow");
+                Assert.That(put.Code, Is.Zero, put.Error + balancer.Output);
+            }
+        }
+    }
+
+    [Test]
+    public async Task At_the_quota_the_balancer_passes_reads_and_the_delete_that_helps()
+    {
+        using ProcessCluster cluster = await Clusters.OneAsync(["--quota-backend-bytes", "300000"]);
+        int keys = 0;
+        await Wait.UntilAsync(
+            () => CommandRun.OfAsync("put", $"k{keys++}", new string('x', 10_000), "--endpoints", cluster.Endpoints()),
+            run => run.Error.Contains("LOOM1023", StringComparison.Ordinal)
+        );
+
+        // HAProxy takes a server out as soon as its very first check fails.
+        using HaproxyProcess balancer = HaproxyProcess.StartFromPage(cluster);
+        CommandRun status = await Wait.UntilAsync(() => ThroughAsync(balancer, "status"), run => run.Code == 9);
+
+        Assert.That(status.Output, Does.Contain("critical quota-reached"));
+        Assert.That((await cluster.Members[0].ProbeAsync()).IsGreen, Is.True);
+        Assert.That((await ThroughAsync(balancer, "get", "k0")).Code, Is.Zero);
+        Assert.That((await ThroughAsync(balancer, "del", "k0")).Code, Is.Zero);
+        Assert.That(balancer.Output, Does.Not.Contain("is DOWN"));
+    }
+
+    [Test]
+    public async Task With_all_directories_deleted_the_status_allows_no_loss_and_its_advice_saves_the_data()
+    {
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        await client.PutAsync("a", "1");
+        cluster.Members.ToList().ForEach(member => Directory.Delete(member.DataDirectory, recursive: true));
+
+        CommandRun status = await Wait.UntilAsync(
+            () => CommandRun.OfAsync("status", "--endpoints", cluster.Endpoints()),
+            run => run.Output.Contains("A data directory was deleted: east, south and west.", StringComparison.Ordinal)
+        );
+        CommandRun saved = await CommandRun.OfAsync(
+            "backup",
+            "save",
+            Path.Combine(cluster.Root, "saved"),
+            "--endpoints",
+            cluster.Endpoints()
+        );
+
+        Assert.That(status.Output, Does.Contain("Stop no member").And.Not.Contain("You can lose"));
+        Assert.That((status.Code, saved.Code), Is.EqualTo((9, 0)), saved.Error);
+    }
+
     [Test]
     public async Task A_link_that_drops_large_packets_is_named_and_the_observer_takes_another_source()
     {
@@ -117,7 +196,7 @@ public sealed class SickMemberTests
         await Wait.UntilAsync(DiagnoseAsync, report =>
             report.Contains("writes-stalled") && report.Contains("large packets")
         );
-        await sick.WaitUntilSaysAsync("This member is not ready");
+        await sick.WaitUntilSaysAsync("Writes of this member are stuck");
         relays[leader].DropLargePacketsOf(0);
         await ((Task)stuck).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await sick.UntilGreenAsync();
@@ -161,6 +240,9 @@ public sealed class SickMemberTests
 
         Assert.That(refusal!.Status.Detail, Does.Contain("bad leader transferee"));
     }
+
+    private static Task<CommandRun> ThroughAsync(HaproxyProcess balancer, params string[] command) =>
+        CommandRun.OfAsync([.. command, "--endpoints", balancer.Endpoint, "--timeout", "30s"]);
 
     private static Task<CommandRun> DoctorAsync(ProcessCluster cluster) =>
         CommandRun.OfAsync("doctor", "--endpoints", cluster.Endpoints());

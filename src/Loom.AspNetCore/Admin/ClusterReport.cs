@@ -1,5 +1,8 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
 using Loom.AspNetCore.Records;
 using Loom.Jobs;
+using Loom.Raft;
 using Loom.Store.Inspection;
 using Loom.Store.Subscriptions;
 
@@ -36,6 +39,29 @@ internal sealed record ClusterReport
 
     /// <summary>The subscriptions on the replica of the asked member.</summary>
     public IReadOnlyList<SubscriptionReport> Subscriptions { get; set; } = [];
+
+    /// <summary>Returns the members that one report lists, of which none has been asked yet.</summary>
+    public static ClusterReport ListedBy(MemberReport viewer) =>
+        new()
+        {
+            ClusterId = $"{viewer.ClusterId:x}",
+            AskedMember = viewer.Name,
+            IsOfObserver = viewer.IsObserver,
+            NeedsTwoDatacenters = viewer.PlacementGoal == "two-datacenters",
+            Members =
+            [
+                .. from member in viewer.Members
+                let id = new MemberId(member.Id).ToString()
+                select new ExaminedMember
+                {
+                    Id = id,
+                    Name = member.Name.Length > 0 ? member.Name : id,
+                    Datacenter = member.Datacenter,
+                    Role = member.Role,
+                    IsHeard = member.IsHeard,
+                },
+            ],
+        };
 }
 
 /// <summary>
@@ -64,10 +90,41 @@ internal sealed record ExaminedMember
     public bool IsHeard { get; set; }
 
     /// <summary>
-    /// The member's own report, including the part that only root may see. It is null if the member sent none, and
-    /// <see cref="Problem"/> then says why.
+    /// The member's own report, or null if it sent none. Only the doctor asks for the part that only root may see.
     /// </summary>
     public MemberReport? Facts { get; set; }
 
+    /// <summary>Why the member sent no report. It is null if the member sent one, or was not asked.</summary>
     public string? Problem { get; set; }
+
+    /// <summary>
+    /// How many committed entries the member still lacked after the status or the dashboard had waited for it. For the
+    /// doctor, each member measures that itself.
+    /// </summary>
+    [JsonIgnore]
+    public long EntriesBehind { get; set; }
+
+    [JsonIgnore]
+    public MemberId MemberId => new(ulong.Parse(Id, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+
+    /// <summary>
+    /// Returns what this member reports of its link to another one: the doctor's measurement if there is one, and else
+    /// what its pings show. Returns null if it reports nothing.
+    /// </summary>
+    public LinkReport? LinkTo(ExaminedMember other)
+    {
+        if (Facts?.Root is { } root)
+        {
+            return root.Links.FirstOrDefault(link => link.To == other.Id);
+        }
+
+        return Facts?.Members.FirstOrDefault(one => one.Id == other.MemberId.Value) is { } seen
+            ? new LinkReport
+            {
+                To = other.Id,
+                IsConnected = seen.IsHeard,
+                Problem = seen.Trouble,
+            }
+            : null;
+    }
 }

@@ -43,12 +43,13 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
         };
     }
 
-    private static JsonObject Describe(Finding finding) =>
+    public static JsonObject Describe(Finding finding) =>
         new()
         {
             ["severity"] = finding.Severity.ToString().ToLowerInvariant(),
             ["code"] = finding.Check.Code,
             ["title"] = finding.Check.Title,
+            ["members"] = DashboardCall.List(finding.Members.Select(name => (JsonNode)name)),
             ["seen"] = finding.Seen,
             ["fix"] = finding.Check.Fix,
         };

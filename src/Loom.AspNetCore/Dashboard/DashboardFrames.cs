@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Doctor;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Health;
 using Loom.Raft;
 using Loom.Store.Inspection;
 
@@ -69,21 +70,22 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
     {
         LoomStatus status = store.Status;
         RaftNodeStatus raft = status.Raft;
-        ClusterObservation seen = Observe(status, stats);
-        ClusterSummary summary = raft.IsObserver
-            ? ClusterSummary.OfObserver(seen, raft.Source)
-            : ClusterSummary.Of(seen);
+        MemberReport own = MemberReports.Of(status, default, port: null);
+        ClusterSummary summary = raft.IsObserver ? ClusterSummary.OfObserver(own) : Summarize(own, stats);
         return new JsonObject
         {
-            ["condition"] = summary.Condition.ToString(),
-            ["headline"] = raft.Failure is null ? summary.Headline : $"{seen.Viewer} has failed.",
+            ["severity"] = summary.Severity.ToString().ToLowerInvariant(),
+            ["findings"] = DashboardCall.List(summary.Findings.Select(DashboardDoctor.Describe)),
+            ["headline"] = raft.Failure is null
+                ? summary.Headline
+                : $"{(raft.IsObserver ? "This observer" : own.Name)} has failed.",
             ["canLoseVoters"] = summary.CanLoseVoters,
             ["self"] = raft.MemberId.ToString(),
             ["observer"] = raft.IsObserver,
-            ["leader"] = seen.HasLeader ? raft.Leader.ToString() : null,
+            ["leader"] = own is { HasLeader: true, Failure: null } ? raft.Leader.ToString() : null,
             ["term"] = raft.Term,
             ["noQuorum"] = raft.NoQuorum,
-            ["placement"] = raft.IsObserver || seen.IsStateAtRisk ? "" : status.FaultTolerance,
+            ["placement"] = summary.Placement,
             ["problem"] = raft.Failure ?? (raft.ClusterId == 0 || raft.IsObserver ? raft.Problem : null),
             ["revision"] = status.Revision.Number,
             ["compacted"] = status.CompactRevision.Number,
@@ -91,75 +93,33 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["size"] = status.SizeInUseBytes,
             ["quota"] = status.QuotaBytes,
             ["readLeases"] = status.Configuration.ReadLeaseDuration > TimeSpan.Zero,
-            ["alarms"] = DashboardCall.List(
-                status.Alarms.Select(alarm => new JsonObject
-                {
-                    ["kind"] = alarm.Kind.ToString().ToUpperInvariant(),
-                    ["member"] = alarm.MemberId.ToString(),
-                })
-            ),
             ["members"] = DashboardCall.List(
                 status.Configuration.Members.Select(member =>
-                    Describe(member, raft, seen.Conditions[member.Id], stats.GetValueOrDefault(member.Id))
+                    Describe(member, raft, stats.GetValueOrDefault(member.Id))
                 )
             ),
         };
     }
 
-    private static ClusterObservation Observe(LoomStatus status, IReadOnlyDictionary<MemberId, MemberStats> responses)
+    /// <summary>Passes the members' reports to the doctor's rules. A member whose response is pending is not judged.</summary>
+    internal static ClusterSummary Summarize(MemberReport own, IReadOnlyDictionary<MemberId, MemberStats> stats)
     {
-        RaftNodeStatus raft = status.Raft;
-        return new ClusterObservation
+        ClusterReport facts = ClusterReport.ListedBy(own);
+        foreach (ExaminedMember member in facts.Members)
         {
-            Viewer = raft.IsObserver
-                ? "This observer"
-                : status.Configuration.Find(raft.MemberId)?.Name ?? "This member",
-            Configuration = status.Configuration,
-            Conditions = status.Configuration.Members.ToDictionary(
-                member => member.Id,
-                member => raft.IsObserver ? MemberCondition.NotAsked : ConditionOf(member.Id, raft, responses)
-            ),
-            IsFormed = raft.ClusterId != 0,
-            HasLeader = raft is { Leader.IsNone: false, NoQuorum: false, Failure: null },
-            MissingVoters = raft.MissingVoters,
-            Cuts = raft.CutLinks,
-            WithoutState = [.. responses.Where(one => one.Value.Report is { LacksState: true }).Select(one => one.Key)],
-            Alarms = [.. status.Alarms.Select(alarm => alarm.Kind.ToString().ToUpperInvariant())],
-            Warned =
-            [
-                .. responses
-                    .Where(response => response.Value.Report is { Warnings.Count: > 0 })
-                    .Select(response => response.Key),
-            ],
-            Placement = status.FaultTolerance,
-        };
-    }
-
-    private static MemberCondition ConditionOf(
-        MemberId member,
-        RaftNodeStatus raft,
-        IReadOnlyDictionary<MemberId, MemberStats> responses
-    )
-    {
-        MemberStats? response = responses.GetValueOrDefault(member);
-        if (response?.Report is null && member != raft.MemberId && !DoctorRpc.Hears(raft, member))
-        {
-            return responses.Values.Any(other => other.Hears(member))
-                ? MemberCondition.CutOff
-                : MemberCondition.Unheard;
+            MemberStats? response = stats.GetValueOrDefault(member.MemberId);
+            member.Facts = response?.Report ?? (member.MemberId.Value == own.MemberId ? own : null);
+            member.Problem = response?.Problem;
+            member.EntriesBehind = response?.EntriesBehind ?? 0;
         }
 
-        return response?.IsInTrouble == true ? MemberCondition.Trouble
-            : response?.Problem is not null ? MemberCondition.Silent
-            : response?.IsBehind == true || raft.MissingVoters.Contains(member) ? MemberCondition.Behind
-            : MemberCondition.Up;
+        return ClusterSummary.Of(own, facts);
     }
 
-    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberCondition condition, MemberStats? response)
+    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberStats? response)
     {
         JsonObject described = Describe(member);
         described["clientUrls"] = DashboardCall.List(addresses.Of(member, raft).Select(url => (JsonNode)url));
-        described["condition"] = condition.ToString();
         described["problem"] = response?.Problem;
         described["report"] = response?.Shown();
         return described;

@@ -26,11 +26,6 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
         "holds_read_lease",
         "observers",
         "copy",
-        "failure",
-        "stall",
-        "has_lost_values",
-        "space_refusal",
-        "warnings",
         "autopilot",
         "activity",
     ];
@@ -43,13 +38,8 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
     /// <summary>The reason why there is no <see cref="Report"/>.</summary>
     public string? Problem => response.Problem;
 
-    public bool IsBehind => Report is { Copy.EstimatedBytes: > 0 } || Report?.AppliedIndex < dueIndex;
-
-    public bool IsInTrouble =>
-        (Report?.Failure ?? Report?.Activity?.Pause ?? Report?.SpaceRefusal) is not null
-        || Report is { HasLostValues: true } or { Stall: not null, HasLeader: true };
-
-    public bool Hears(MemberId other) => Peers.Any(peer => peer.Id == other.Value);
+    /// <summary>How many of the entries that were committed a round ago the member has not applied.</summary>
+    public long EntriesBehind => Math.Max(0, (dueIndex - Report?.AppliedIndex) ?? 0);
 
     /// <summary>
     /// Returns the fields of the member's status report that the browser gets, or null if the member sent no report.

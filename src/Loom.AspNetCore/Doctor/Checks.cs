@@ -130,10 +130,31 @@ internal static class Checks
         "Check the member's memory and disk. If writes are refused, follow: loom explain LOOM1024."
     );
 
+    public static readonly Check FilesDeleted = Add(
+        "files-deleted",
+        "A data directory was deleted",
+        "The member still runs, and acknowledges no more writes. Its memory and its open files may be the last copy of the data.",
+        "Do not restart it yet. First run: loom backup save FILE. Then follow docs/operate/lost-disk.md."
+    );
+
+    public static readonly Check FewCopies = Add(
+        "few-copies",
+        "Few members have the data",
+        "Some members wait for a copy, and those that have the data are in one datacenter. It is critical when at most one member has it.",
+        "Stop no member until the others have the data. If no member has it, follow docs/operate/lost-majority.md."
+    );
+
+    public static readonly Check MemberWarns = Add(
+        "member-warns",
+        "A member has a warning",
+        "The status and the dashboard repeat what a member warns of, such as a certificate that expires. The doctor gives the cause its own code.",
+        "Do what the warning says. For the details, run: loom doctor."
+    );
+
     public static readonly Check MemberLags = Add(
         "member-lags",
         "A member is behind",
-        "After a wait, the member still had not applied what another member had. Its local reads are stale. It is a note while the member copies data.",
+        "After a wait, the member still had not applied what another member had. Its local reads are stale. That is normal while a new member copies data.",
         "Run the doctor again. If the member does not catch up, check its disk, its processor and its link to the leader."
     );
 
@@ -336,7 +357,7 @@ internal static class Checks
     public static readonly Check MemoryLow = Add(
         "memory-low",
         "A member has little memory",
-        "The process uses 90 percent of the memory that it may use. Or its limit leaves less than 128 MiB beside the memory for records.",
+        "The process uses 90 percent of the memory that it may use. Or its limit leaves less than 128 MiB beside the memory for records. It is critical when the member refuses puts.",
         "Give the machine or the container more memory, or raise DOTNET_GCHeapHardLimit. An application can also lower LoomOptions.RecordMemoryBytes."
     );
 

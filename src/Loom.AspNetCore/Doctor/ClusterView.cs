@@ -1,18 +1,17 @@
-using System.Globalization;
 using Loom.AspNetCore.Admin;
 using Loom.Raft;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>A member that has responded to the doctor, with its report.</summary>
+/// <summary>A member that has responded, with its report.</summary>
 internal sealed record Examined(ExaminedMember Member, MemberReport Facts)
 {
     public string Name => Member.Name;
 
     /// <summary>
-    /// The part of this member's status report that only the user root may see. It is never null, because the member
-    /// that gathers the reports accepts none without it.
+    /// The part of this member's status report that only the user root may see. Only the members in
+    /// <see cref="ClusterView.Examined"/> have it.
     /// </summary>
     public RootReport Root => Facts.Root!;
 
@@ -21,7 +20,7 @@ internal sealed record Examined(ExaminedMember Member, MemberReport Facts)
     /// </summary>
     public bool HasAlarm(string kind) => Facts.Alarms.Any(alarm => alarm.Kind == kind);
 
-    public LinkReport? LinkTo(ExaminedMember other) => Root.Links.FirstOrDefault(link => link.To == other.Id);
+    public LinkReport? LinkTo(ExaminedMember other) => Member.LinkTo(other);
 }
 
 /// <summary>
@@ -38,7 +37,12 @@ internal sealed class ClusterView
                 .Members.OrderBy(member => member.Datacenter, StringComparer.Ordinal)
                 .ThenBy(member => member.Name, StringComparer.Ordinal),
         ];
-        Examined = [.. Members.Where(m => m.Facts is not null).Select(m => new Examined(m, m.Facts!))];
+        Reporting = [.. Members.Where(m => m.Facts is not null).Select(m => new Examined(m, m.Facts!))];
+        Examined = [.. Reporting.Where(one => one.Facts.Root is not null)];
+        Newest = Reporting
+            .Select(one => one.Facts)
+            .Where(own => own.HasLeader)
+            .MaxBy(own => (own.Term, own.LeaderId == own.MemberId));
         Down = [.. Members.Where(IsDown)];
         Configuration = new Raft.Configuration(
             facts.NeedsTwoDatacenters ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
@@ -61,10 +65,23 @@ internal sealed class ClusterView
     /// <summary>All members, ordered by datacenter and name.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; }
 
+    /// <summary>
+    /// The members that sent a report. A rule that reads these serves the status, the dashboard and the doctor alike.
+    /// </summary>
+    public IReadOnlyList<Examined> Reporting { get; }
+
+    /// <summary>The members whose report has the part that only root may see. Only the doctor asks for it.</summary>
     public IReadOnlyList<Examined> Examined { get; }
 
+    /// <summary>The report of the newest leader, or else of a member that follows it. It is null without a leader.</summary>
+    public MemberReport? Newest { get; }
+
+    /// <summary>The members that run, and neither wait for a copy of the data nor have lost their files.</summary>
+    public IReadOnlyList<ExaminedMember> WithData =>
+        [.. Members.Except(Down).Where(one => one.Facts is not ({ LacksState: true } or { HasLostFiles: true }))];
+
     /// <summary>
-    /// The members that sent no report to <c>loom doctor</c>, and from which the members that did report have no sign
+    /// The members that sent no report, and from which the members that did report have no sign
     /// of life.
     /// </summary>
     public IReadOnlyList<ExaminedMember> Down { get; }
@@ -76,14 +93,15 @@ internal sealed class ClusterView
 
     public static bool IsVoter(ExaminedMember member) => member.Role == "voter";
 
-    public static MemberId[] Ids(IEnumerable<ExaminedMember> members) => [.. members.Select(IdOf)];
+    public static MemberId[] Ids(IEnumerable<ExaminedMember> members) => [.. members.Select(member => member.MemberId)];
 
-    private static MemberId IdOf(ExaminedMember member) =>
-        new(ulong.Parse(member.Id, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+    /// <summary>Returns whether the leader cannot count on a voter now, because it is cut off or behind.</summary>
+    public bool IsMissing(ExaminedMember member) =>
+        Newest?.Members.Any(one => one.Missing && one.Id == member.MemberId.Value) == true;
 
     private static Member ForQuorums(ExaminedMember member) =>
         new(
-            IdOf(member),
+            member.MemberId,
             0,
             member.Name,
             member.Datacenter,
@@ -99,7 +117,7 @@ internal sealed class ClusterView
     /// </summary>
     private bool IsDown(ExaminedMember member) =>
         member is { Facts: null, IsHeard: false }
-        && !Examined.Any(other =>
+        && !Reporting.Any(other =>
             other.LinkTo(member) is { HasAnswered: true } or { IsConnected: true, IsLate: false }
         );
 }

@@ -9,9 +9,18 @@ internal static class Diagnosis
 {
     /// <summary>Returns all findings, the most severe first.</summary>
     public static IReadOnlyList<Finding> Of(Observations seen) =>
+        Sorted(OfEndpoints(seen).Concat(seen.Cluster is { } cluster ? OfCluster(cluster) : []));
+
+    /// <summary>
+    /// Returns the findings about the health of members, links and space, the most severe first. The status and the
+    /// dashboard show these. The doctor adds those about how the cluster is set up and used.
+    /// </summary>
+    public static IReadOnlyList<Finding> OfHealth(ClusterView cluster) =>
+        Sorted([.. MemberRules.Of(cluster), .. LinkRules.Of(cluster), .. SpaceRules.Of(cluster)]);
+
+    private static IReadOnlyList<Finding> Sorted(IEnumerable<Finding> findings) =>
         [
-            .. OfEndpoints(seen)
-                .Concat(seen.Cluster is { } cluster ? OfCluster(cluster) : [])
+            .. findings
                 .OrderByDescending(finding => finding.Severity)
                 .ThenBy(finding => finding.Check.Code, StringComparer.Ordinal)
                 .ThenBy(finding => string.Join(',', finding.Members), StringComparer.Ordinal),
@@ -22,13 +31,11 @@ internal static class Diagnosis
         ClusterView cluster = new(facts);
         return
         [
-            .. MemberRules.Of(cluster),
+            .. OfHealth(cluster),
             .. PlacementRules.Of(cluster),
-            .. LinkRules.Of(cluster),
             .. ClockRules.Of(cluster),
             .. ReadLeaseRules.Of(cluster),
             .. SamenessRules.Of(cluster),
-            .. SpaceRules.Of(cluster),
             .. IndexRules.Of(facts),
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. cluster.Examined.SelectMany(SecurityRules.Of),

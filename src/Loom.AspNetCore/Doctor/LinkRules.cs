@@ -49,7 +49,7 @@ internal static class LinkRules
     {
         // The slower side counts, because something may delay only the connections that one of them dials.
         double? trip = sides.Max(side => side.Link.RoundTripMilliseconds);
-        double timeout = sides.Min(side => side.From.Facts!.Root!.ElectionTimeoutMilliseconds);
+        double timeout = sides.Min(side => side.From.Facts!.Root?.ElectionTimeoutMilliseconds) ?? double.MaxValue;
         return trip > timeout / 5
             ? Checks.LinkSlow.CriticalIf(
                 trip > timeout / 2,
@@ -64,7 +64,6 @@ internal static class LinkRules
     private sealed record Side(ExaminedMember From, ExaminedMember To, LinkReport Link)
     {
         public static IEnumerable<Side> Of(ExaminedMember from, ExaminedMember to) =>
-            from.Facts?.Root?.Links.Where(link => link.To == to.Id).Select(link => new Side(from, to, link)).Take(1)
-            ?? [];
+            from.LinkTo(to) is { } link ? [new Side(from, to, link)] : [];
     }
 }

@@ -17,7 +17,12 @@ internal static class MemberRules
             .. LostWrites(cluster),
             .. Absent(cluster),
             .. Newer(cluster),
-            .. cluster.Examined.SelectMany(one => Own(one, cluster)),
+            .. Copies(cluster),
+            .. cluster.Members.Except(cluster.Down).SelectMany(member => Lag(member, cluster)),
+            .. cluster.Reporting.SelectMany(one => Own(one, cluster)),
+            .. cluster.Reporting.SelectMany(Damage),
+            .. cluster.Reporting.SelectMany(Warnings),
+            .. cluster.Examined.SelectMany(Activity),
         ];
 
     /// <summary>
@@ -48,9 +53,9 @@ internal static class MemberRules
                 $"No examined member hears {Words.List(down)}. They may be working. The voters that were heard have no quorum without them."
             );
         }
-        else if (cluster.Examined.Count > 0 && !cluster.Examined.Any(one => one.Facts.HasLeader))
+        else if (cluster.Reporting.Count > 0 && !cluster.Reporting.Any(one => one.Facts.HasLeader))
         {
-            yield return cluster.Examined.All(one => one.Facts.NoQuorum)
+            yield return cluster.Reporting.All(one => one.Facts.NoQuorum)
                 ? Checks.NoQuorum.Critical("No examined member has heard a leader for three election timeouts.")
                 : Checks.NoLeader.Critical("No examined member knows a leader.");
         }
@@ -66,7 +71,7 @@ internal static class MemberRules
 
     private static IEnumerable<string> HoldersOfLostWrites(ClusterView cluster) =>
         cluster
-            .Examined.SelectMany(one => one.Facts.Alarms)
+            .Reporting.SelectMany(one => one.Facts.Alarms)
             .Where(alarm => alarm.Kind == "LOSTWRITES")
             .Select(alarm => new MemberId(alarm.MemberId).ToString())
             .Distinct();
@@ -81,13 +86,18 @@ internal static class MemberRules
         {
             if (!cluster.Down.Contains(member))
             {
-                yield return Checks.NotExamined.Warning(Words.Sentence(member.Problem), member.Name);
+                // A member that was not asked has no problem: the status cannot ask one without a client port.
+                if (member.Problem is not null)
+                {
+                    yield return Checks.NotExamined.Warning(Words.Sentence(member.Problem), member.Name);
+                }
+
                 continue;
             }
 
             bool isCritical = isNextFatal && ClusterView.IsVoter(member);
             string seen =
-                $"{member.Name} ({member.Role}{PlaceText.In(member.Datacenter)}) responds to no examined member. {Words.Sentence(member.Problem)}";
+                $"{member.Name} ({member.Role}{PlaceText.In(member.Datacenter)}) responds to no examined member. {Words.Sentence(member.Problem)}".TrimEnd();
             if (cluster.IsMinority)
             {
                 yield return Checks.MemberUnknown.Warning(seen, member.Name);
@@ -96,7 +106,7 @@ internal static class MemberRules
 
             yield return Checks.MemberDown.CriticalIf(
                 isCritical,
-                isCritical && !cluster.Examined.All(one => one.Facts.NoQuorum)
+                isCritical && !cluster.Reporting.All(one => one.Facts.NoQuorum)
                     ? seen + " No further voter may be lost."
                     : seen,
                 member.Name
@@ -106,7 +116,7 @@ internal static class MemberRules
 
     private static IEnumerable<Finding> Damage(Examined one)
     {
-        if (one.Root.RepairedRecords > 0)
+        if (one.Facts.Root?.RepairedRecords > 0)
         {
             yield return Checks.RecordsRepaired.Note(
                 $"Damaged records that {one.Name} has repaired: {one.Root.RepairedRecords}.",
@@ -114,18 +124,19 @@ internal static class MemberRules
             );
         }
 
-        if (one.Root.LostValues is { } values)
+        if (one.Facts.HasLostValues)
         {
             Check check =
-                one.Root.CopiesMayBeLeft ? Checks.CopyUnreachable
-                : one.Root.ApplyLacksValue ? Checks.WritesBlocked
+                one.Facts.CopiesMayBeLeft ? Checks.CopyUnreachable
+                : one.Facts.ApplyLacksValue ? Checks.WritesBlocked
                 : Checks.ValueLost;
-            yield return check.Critical($"{one.Name} lacks these values: {values}.", one.Name);
+            string which = one.Facts.Root?.LostValues is { } values ? $"these values: {values}" : "some values";
+            yield return check.Critical($"{one.Name} lacks {which}.", one.Name);
         }
 
-        if (one.Root.LostHistory is { } history)
+        if (one.Facts.Root?.LostHistory is { } history)
         {
-            Check check = one.Root.CopiesMayBeLeft ? Checks.CopyUnreachable : Checks.HistoryLost;
+            Check check = one.Facts.CopiesMayBeLeft ? Checks.CopyUnreachable : Checks.HistoryLost;
             yield return check.Warning($"{one.Name} lacks these old values: {history}.", one.Name);
         }
     }
@@ -138,7 +149,7 @@ internal static class MemberRules
             yield return Checks.MemberFailed.Critical($"{one.Name} has failed: {Words.Sentence(failure)}", one.Name);
         }
 
-        if (status.NoQuorum && cluster.Examined.FirstOrDefault(other => other.Facts.HasLeader) is { } working)
+        if (status.NoQuorum && cluster.Reporting.FirstOrDefault(other => other.Facts.HasLeader) is { } working)
         {
             yield return Checks.MemberCutOff.CriticalIf(
                 ClusterView.IsVoter(one.Member),
@@ -147,11 +158,42 @@ internal static class MemberRules
             );
         }
 
-        if (status.Stall is { } stall && status.Activity?.Pause is null && (status.HasLeader || one.Root.IsDiskStalled))
+        if (status.HasLostFiles)
+        {
+            yield return Checks.FilesDeleted.Critical($"{one.Name} says: {status.Stall}", one.Name);
+        }
+        else if (
+            status.Stall is { } stall
+            && status.SpacePause is null
+            && (status.HasLeader || one.Facts.IsDiskStalled)
+        )
         {
             yield return Checks.WritesStalled.Critical($"{one.Name} says: {stall}", one.Name);
         }
 
+        if (status.RefusedClusterId != 0)
+        {
+            yield return Checks.ObserverStranded.Warning(
+                $"{one.Name} refuses an observer of cluster {status.RefusedClusterId:x}. This cluster does not continue that one.",
+                one.Name
+            );
+        }
+
+        if (one.Facts.DiffersAt > 0)
+        {
+            yield return Checks.DataDiffers.Critical(
+                $"{one.Name} found at entry {one.Facts.DiffersAt} that its data differs from that of others.",
+                one.Name
+            );
+        }
+        else if (one == cluster.Reporting.FirstOrDefault(other => other.HasAlarm("CORRUPT")))
+        {
+            yield return Checks.DataDiffers.Critical("The alarm CORRUPT is active, so every write is refused.");
+        }
+    }
+
+    private static IEnumerable<Finding> Activity(Examined one)
+    {
         if (one.Root.TopWriter is { Percent: > 50 } writer)
         {
             string user = writer.User.Length > 0 ? $"The user {writer.User}" : "A caller without a user";
@@ -169,39 +211,55 @@ internal static class MemberRules
                 one.Name
             );
         }
+    }
 
-        if (status.RefusedClusterId != 0)
+    private static IEnumerable<Finding> Warnings(Examined one)
+    {
+        if (one.Facts.LacksMemory)
         {
-            yield return Checks.ObserverStranded.Warning(
-                $"{one.Name} refuses an observer of cluster {status.RefusedClusterId:x}. This cluster does not continue that one.",
+            yield return Checks.MemoryLow.Critical(
+                $"{one.Name} refuses puts, because its keys fill its memory.",
                 one.Name
             );
         }
 
-        foreach (Finding finding in Damage(one))
+        // With root's part of the report, other rules name each cause of a warning, such as a certificate.
+        foreach (string warning in one.Facts.Root is null ? one.Facts.Warnings : [])
         {
-            yield return finding;
+            yield return Checks.MemberWarns.Warning($"{one.Name}: {warning}", one.Name);
         }
+    }
 
-        if (one.Root.DiffersAt > 0)
+    private static IEnumerable<Finding> Copies(ClusterView cluster)
+    {
+        IReadOnlyList<ExaminedMember> holders = cluster.WithData;
+        if (cluster.Reporting.Any(one => one.Facts.LacksState) && holders.DistinctBy(one => one.Datacenter).Count() < 2)
         {
-            yield return Checks.DataDiffers.Critical(
-                $"{one.Name} found at entry {one.Root.DiffersAt} that its data differs from that of others.",
-                one.Name
+            string names = Words.List(holders.Select(one => one.Name));
+            yield return Checks.FewCopies.CriticalIf(
+                holders.Count < 2,
+                holders.Count == 0
+                    ? "No member that responds has the data."
+                    : $"Only {names} {(holders.Count == 1 ? "has" : "have")} the data. The others wait for a copy."
             );
         }
-        else if (one == cluster.Examined.FirstOrDefault(other => other.HasAlarm("CORRUPT")))
-        {
-            yield return Checks.DataDiffers.Critical("The alarm CORRUPT is active, so every write is refused.");
-        }
+    }
 
-        long behind = one.Root.Links.Select(link => link.EntriesBehind).DefaultIfEmpty().Max();
+    private static IEnumerable<Finding> Lag(ExaminedMember member, ClusterView cluster)
+    {
+        long behind = member.Facts?.Root?.Links.Max(link => (long?)link.EntriesBehind) ?? member.EntriesBehind;
         if (behind > 0)
         {
-            string seen = $"{one.Name} is behind by {behind} {(behind == 1 ? "entry" : "entries")} or more.";
-            yield return status.Copy is not null || one.Member.Role is "learner" or "joining"
-                ? Checks.MemberLags.Note(seen + " It is copying data.", one.Name)
-                : Checks.MemberLags.Warning(seen, one.Name);
+            string seen = $"{member.Name} is behind by {behind} {(behind == 1 ? "entry" : "entries")} or more.";
+            bool isCopying = member.Facts?.Copy is not null || member.Role is "learner" or "joining";
+            yield return Checks.MemberLags.Warning(isCopying ? seen + " It is copying data." : seen, member.Name);
+        }
+        else if (cluster.IsMissing(member) && member.Facts is not { NoQuorum: true })
+        {
+            yield return Checks.MemberLags.Warning(
+                $"The leader cannot count on the vote of {member.Name}.",
+                member.Name
+            );
         }
     }
 }

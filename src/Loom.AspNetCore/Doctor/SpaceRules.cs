@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.AspNetCore.Admin;
 using Loom.Store.Inspection;
 using Loom.Store.State;
 
@@ -38,24 +39,39 @@ internal static class SpaceRules
 
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
         cluster
-            .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one)])
+            .Examined.SelectMany(one => (Finding?[])[Kind(one), Speed(one)])
             .Concat(Backups(cluster))
             .Append(BackupPlace(cluster))
             .Append(NoBackups(cluster))
             .Append(Import(cluster))
+            .Concat(cluster.Members.Select(member => Space(member, cluster)))
             .Append(Quota(cluster))
             .Append(Leases(cluster))
             .Append(History(cluster))
             .OfType<Finding>();
 
-    private static Finding? Space(Examined one)
+    /// <summary>Reports a full disk. The alarm shows it also for a member whose disk was not examined.</summary>
+    private static Finding? Space(ExaminedMember member, ClusterView cluster)
     {
-        MemberReport status = one.Facts;
-        if (status.Activity?.Pause is { } pause)
+        if (member.Facts?.SpacePause is { } pause)
         {
-            return Checks.DiskFull.Critical($"{one.Name} waits for space: {Words.Sentence(pause)}", one.Name);
+            return Checks.DiskFull.Critical($"{member.Name} waits for space: {Words.Sentence(pause)}", member.Name);
         }
 
+        if (member.Facts is { Root: not null } facts)
+        {
+            return Disk(new Examined(member, facts));
+        }
+
+        IReadOnlyList<ClusterAlarm> alarms = (member.Facts ?? cluster.Newest)?.Alarms ?? [];
+        return alarms.Any(alarm => alarm.Kind == "LOWDISK" && alarm.MemberId == member.MemberId.Value)
+            ? Checks.DiskFull.Critical($"The alarm LOWDISK is active for {member.Name}.", member.Name)
+            : null;
+    }
+
+    private static Finding? Disk(Examined one)
+    {
+        MemberReport status = one.Facts;
         if (one.Root.Disk is not { } disk)
         {
             return Checks.DiskUnreadable.Warning($"On {one.Name}, {Words.Sentence(one.Root.DiskProblem)}", one.Name);
@@ -164,12 +180,12 @@ internal static class SpaceRules
     /// </summary>
     private static Finding? Quota(ClusterView cluster)
     {
-        Examined? fullest = cluster.Examined.Where(one => one.Facts.QuotaBytes > 0).MaxBy(one => Share(one));
+        Examined? fullest = cluster.Reporting.Where(one => one.Facts.QuotaBytes > 0).MaxBy(one => Share(one));
         double share = fullest is null ? 0 : Share(fullest);
         string seen = fullest is null
             ? ""
             : $"The data takes {Words.Size(LiveBytes(fullest))}, and the quota of {fullest.Name} is {Words.Size(fullest.Facts.QuotaBytes)}.{Filler(cluster)}";
-        return cluster.Examined.Any(one => one.HasAlarm("NOSPACE"))
+        return cluster.Reporting.Any(one => one.HasAlarm("NOSPACE"))
                 ? Checks.QuotaReached.Critical($"The alarm NOSPACE is active. {seen}".TrimEnd())
             : share >= 1 ? Checks.QuotaReached.Critical(seen)
             : share >= 0.8 ? Checks.QuotaNear.Warning(seen)
@@ -209,7 +225,7 @@ internal static class SpaceRules
     /// Returns the size of a member's data without its history. History does not count, because a busy store fills its
     /// quota with it, and drops it as needed.
     /// </summary>
-    private static long LiveBytes(Examined member) => member.Facts.SizeInUseBytes - member.Root.HistoryBytes;
+    private static long LiveBytes(Examined member) => member.Facts.SizeInUseBytes - member.Facts.HistoryBytes;
 
     private static double Share(Examined member) => (double)LiveBytes(member) / member.Facts.QuotaBytes;
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Loom.Platform;
 using Loom.Raft;
 using Loom.Store.Model;
+using Loom.Store.Reads;
 
 namespace Loom.AspNetCore.Health;
 
@@ -13,22 +13,9 @@ internal readonly record struct BalancerResponse(bool IsWell, string Reason);
 /// <summary>
 /// Tells a load balancer whether this member should get reads, writes, or traffic that is meant for the leader.
 /// </summary>
-/// <remarks>Each positive answer rests on a confirmation by the quorum, which is a read barrier (rule R1). That writes
-/// no log entry, and all probes that wait at the same time share one round. A probe takes at most
-/// <see cref="Timeout"/>.</remarks>
 internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
 {
-    /// <summary>
-    /// How long a probe waits for the quorum. It is short, because balancers ask every second or two, and treat a
-    /// member that does not answer as dead.
-    /// </summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
-
     private static readonly BalancerResponse Stopping = new(false, "stopping");
-
-    // When the last confirmed read barrier started, or 0 if there was none. Every write that was acknowledged until
-    // then can be read here. It is in nanoseconds of the clock that also runs during a suspension (rule T1).
-    private long currentAt;
 
     /// <summary>
     /// Answers whether local reads here are no older than <paramref name="bound"/>. It asks the quorum only when the
@@ -41,9 +28,13 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
             return refusal;
         }
 
-        string? reason = Age() > bound / 2 ? await ConfirmAsync(cancellationToken) : null;
+        FreshnessReading reads = health.Ready.Freshness.Reading;
+        if (reads.Age is null || reads.Age > bound / 2)
+        {
+            reads = await health.Ready.RefreshAsync(cancellationToken);
+        }
 
-        TimeSpan age = Age();
+        TimeSpan age = reads.Age ?? TimeSpan.MaxValue;
         return age <= bound
             ? new(
                 true,
@@ -53,14 +44,14 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
                 false,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"reads may be older than {bound.TotalMilliseconds:0} ms: {reason ?? "not confirmed in time"}"
+                    $"reads may be older than {bound.TotalMilliseconds:0} ms: {reads.Failure ?? "not confirmed in time"}"
                 )
             );
     }
 
     /// <summary>
-    /// Answers whether a write would succeed here: this member reaches a leader that has a quorum, and no alarm refuses
-    /// puts. Any member takes writes, even a standby.
+    /// Answers whether this member should get all kinds of calls. An alarm does not count, because it is active on
+    /// every member, and the deletes that end it must get through. Any member takes writes, even a standby.
     /// </summary>
     public async ValueTask<BalancerResponse> WritesAsync(CancellationToken cancellationToken)
     {
@@ -69,18 +60,13 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
             return refusal;
         }
 
-        if (health.Alarm(_ => false) is { } alarm)
-        {
-            return new(false, $"alarm {alarm}: puts are refused");
-        }
-
-        return await ConfirmAsync(cancellationToken) is { } reason
+        return await health.RefusalAsync(cancellationToken) is { } reason
             ? new(false, reason)
             : new(true, $"writes go through {Leader()}");
     }
 
     /// <summary>
-    /// Answers whether this member is the leader, as confirmed by its quorum. That serves programs that should run
+    /// Answers whether this member is the leader, and is ready. That serves programs that should run
     /// beside the leader, and traffic that should not be forwarded.
     /// </summary>
     public async ValueTask<BalancerResponse> LeadsAsync(CancellationToken cancellationToken)
@@ -96,7 +82,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
         }
 
         // Check again after the confirmation, because another member may have given it as the new leader.
-        string? reason = await ConfirmAsync(cancellationToken);
+        string? reason = await health.RefusalAsync(cancellationToken);
         return reason is not null ? new(false, reason)
             : Leads() ? new(true, "leads")
             : new(false, $"{Leader()} leads");
@@ -106,11 +92,6 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
         health.Stopping ? Stopping
         : (health.PortFault() ?? health.LocalRead()) is { } unwell ? new BalancerResponse(false, unwell)
         : null;
-
-    private TimeSpan Age() =>
-        Volatile.Read(ref currentAt) is > 0 and long at
-            ? TimeSpan.FromMicroseconds((MonotonicClock.Nanoseconds - at) / 1000)
-            : TimeSpan.MaxValue;
 
     private bool Leads()
     {
@@ -123,18 +104,5 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
         LoomStatus status = store.Status;
         Raft.Member? leader = status.Configuration.Find(status.Raft.Leader);
         return leader is null ? "no known member" : leader.Name + PlaceText.In(leader.Datacenter);
-    }
-
-    private async ValueTask<string?> ConfirmAsync(CancellationToken cancellationToken)
-    {
-        long began = MonotonicClock.Nanoseconds;
-        string? reason = await health.LinearizableReadAsync(Timeout, cancellationToken);
-        if (reason is null)
-        {
-            // A race between two probes is harmless. The clock never goes back, so either time is true.
-            Volatile.Write(ref currentAt, Math.Max(1, began));
-        }
-
-        return reason;
     }
 }

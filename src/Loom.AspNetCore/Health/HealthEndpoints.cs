@@ -91,7 +91,7 @@ internal static class HealthEndpoints
         {
             reason = "RAFT NO LEADER";
         }
-        else if (await probe.LinearizableReadAsync(context.RequestAborted) is { } unwell)
+        else if (await probe.RefusalAsync(context.RequestAborted) is { } unwell)
         {
             reason = "RANGE ERROR:" + unwell;
         }
@@ -145,7 +145,7 @@ internal static class HealthEndpoints
         check switch
         {
             "serializable_read" => probe.SerializableRead(),
-            "linearizable_read" => await probe.LinearizableReadAsync(cancellationToken),
+            "linearizable_read" => await probe.RefusalAsync(cancellationToken),
             "data_corruption" => probe.DataCorruption(),
             Certificate => probe.PortFault(),
             _ => probe.IsLearner ? "member is a learner" : null,

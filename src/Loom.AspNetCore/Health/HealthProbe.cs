@@ -8,10 +8,6 @@ namespace Loom.AspNetCore.Health;
 /// </summary>
 internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime lifetime)
 {
-    /// <summary>
-    /// How long a check waits for the quorum. Load balancers ask every second or two, so etcd's 7 s would be too long.
-    /// </summary>
-    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
     private volatile bool stopping;
 
     /// <summary>True once the node is asked to stop, so that load balancers move on before the port closes.</summary>
@@ -27,8 +23,10 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     /// </summary>
     public bool IsOpen => Status is not null;
 
-    /// <inheritdoc cref="Readiness.Refusal"/>
-    public string? Refusal => Readiness.Refusal(store, Stopping);
+    /// <summary>Why a client should prefer another server if it has one, or null.</summary>
+    public string? Refusal => Readiness.Refusal(store, Stopping) ?? Readiness.OwnStall(store.Status.Raft);
+
+    public ReadinessProbe Ready { get; } = new(store);
 
     /// <summary>
     /// A function that returns why the client port can take no new connection, or null if it can. It is not part of
@@ -96,35 +94,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     /// <summary>Returns why a local read would fail now, or null if it would be served.</summary>
     public string? LocalRead() => SerializableRead() ?? Readiness.ReadRefusal(store);
 
-    public ValueTask<string?> LinearizableReadAsync(CancellationToken cancellationToken) =>
-        LinearizableReadAsync(ReadTimeout, cancellationToken);
-
-    /// <summary>
-    /// Returns null if this member is ready and passes a read barrier in time, and otherwise the reason.
-    /// </summary>
-    public async ValueTask<string?> LinearizableReadAsync(TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        if (Refusal is { } refusal)
-        {
-            return refusal;
-        }
-
-        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
-        try
-        {
-            await store.ConfirmAsync(deadline.Token);
-            return null;
-        }
-        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
-        {
-            return exception.Message;
-        }
-        catch (OperationCanceledException)
-        {
-            return Status?.Raft is { IsObserver: true, Problem: { } problem }
-                ? problem
-                : Refusal ?? $"this member could not confirm within {timeout.TotalSeconds} s that it is current";
-        }
-    }
+    /// <inheritdoc cref="ReadinessProbe.RefusalAsync"/>
+    public Task<string?> RefusalAsync(CancellationToken cancellationToken) =>
+        Ready.RefusalAsync(Stopping, cancellationToken);
 }

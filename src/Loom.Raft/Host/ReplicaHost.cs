@@ -144,6 +144,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         {
             Observers = Feed.Thread.Observers,
             LacksSource = lacksSource,
+            HasLostFiles = Board.LostFiles is not null,
+            WriteDelay = Math.Max(status.WriteDelay, (Now - (LoopWait(status) ?? status.Wait)?.Since) ?? 0),
             Stall = Board.LostFiles
                 ?? Describe(status.Wait, status.Leader)
                 ?? Describe(LoopWait(status), status.Leader),

@@ -218,7 +218,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         {
             isStallLogged = true;
             string why = status.Wait!.Describe(at, members.Find(status.Leader)?.Label ?? "the leader");
-            log.LogWarning(RaftEvents.WritesStalled, "This member is not ready. {Reason}", why);
+            log.LogWarning(RaftEvents.WritesStalled, "Writes of this member are stuck. {Reason}", why);
         }
         else if (!isStalled && isStallLogged)
         {

@@ -126,6 +126,15 @@ public sealed record RaftNodeStatus
     internal bool IsCutOff { get; init; }
 
     /// <summary>
+    /// How long work waits on this member, in nanoseconds: the time of its recent flushes, or the time for which a
+    /// flush or a write has made no progress, whichever is longer.
+    /// </summary>
+    internal long WriteDelay { get; init; }
+
+    /// <summary>Whether this member's data directory was deleted under it (rule L12).</summary>
+    internal bool HasLostFiles { get; init; }
+
+    /// <summary>
     /// Describes the flush or the write that this replica waits for, and when that wait counts as too long. It is null
     /// if the replica waits for neither.
     /// </summary>

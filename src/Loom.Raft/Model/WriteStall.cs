@@ -31,7 +31,7 @@ internal enum StallCause : byte
 /// </summary>
 /// <param name="Cause">What the work waits for.</param>
 /// <param name="Since">When the work last made progress, in nanoseconds of the monotonic clock.</param>
-/// <param name="OverdueAt">The time from which the replica counts as not ready.</param>
+/// <param name="OverdueAt">The time from which the replica counts as stalled.</param>
 internal sealed record WriteStall(StallCause Cause, long Since, long OverdueAt)
 {
     /// <summary>Returns a message that says what is broken, what that means for callers, and where to look.</summary>

@@ -55,6 +55,7 @@ internal sealed class StatusBuilder(
             ApplyHash = applyQueue.ApplyHash,
             NoQuorum = gate.NoQuorum,
             IsCutOff = gate.IsCutOff,
+            WriteDelay = core.FlushTime,
             IsElecting = core.Leader.IsNone && core.HasHadLeader && !gate.IsCutOff,
             Failure = effects.Failure?.Message,
             LogBytes = log.SizeBytes,

@@ -13,8 +13,7 @@ internal enum LoomHealthProbe
     Live,
 
     /// <summary>
-    /// The readiness probe, which passes if this member should get traffic: it is ready (<see cref="Readiness"/>) and
-    /// has passed a read barrier.
+    /// The readiness probe, which passes if this member should get traffic (<see cref="ReadinessProbe"/>).
     /// </summary>
     Ready,
 
@@ -34,11 +33,12 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
     )
     {
         LoomStatus? status = start.Status;
+        bool isStopping = lifetime?.ApplicationStopping.IsCancellationRequested == true;
         string? refusal = request switch
         {
             LoomHealthProbe.Live => status?.Raft.Failure is { } failure ? $"This member failed: {failure}" : null,
             LoomHealthProbe.Quorum => WriteRefusal(status?.Raft),
-            _ => await ReadyRefusalAsync(status?.Raft, cancellationToken).ConfigureAwait(false),
+            _ => await start.Probe.RefusalAsync(isStopping, cancellationToken).ConfigureAwait(false),
         };
         SortedDictionary<string, object>? data = status is null ? null : Data(status);
         return refusal is null
@@ -50,17 +50,6 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
         raft is null
             ? Readiness.NotOpen
             : Readiness.QuorumRefusal(raft) ?? (raft.ExpectsLeader ? null : Readiness.NoLeader);
-
-    private async Task<string?> ReadyRefusalAsync(RaftNodeStatus? raft, CancellationToken cancellationToken)
-    {
-        if (WriteRefusal(raft) is not null)
-        {
-            start.Freshness.Forget();
-        }
-
-        return Readiness.Refusal(start.Store, lifetime?.ApplicationStopping.IsCancellationRequested == true)
-            ?? await start.Freshness.CheckAsync(cancellationToken).ConfigureAwait(false);
-    }
 
     private static SortedDictionary<string, object> Data(LoomStatus status)
     {

@@ -13,10 +13,10 @@ internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
     public StoreStart(Func<JsonSerializerOptions?> json)
     {
         Store = new() { JsonOfHost = new(json) };
-        Freshness = new ReplicaFreshness(Store);
+        Probe = new ReadinessProbe(Store);
     }
 
-    public ReplicaFreshness Freshness { get; }
+    public ReadinessProbe Probe { get; }
 
     public Task Opened => opened.Task;
 

@@ -13,9 +13,6 @@ internal sealed record ActivityReport
 
     public int Watches { get; set; }
 
-    /// <summary>Why the member's log or applier is waiting for disk space, or null if neither is.</summary>
-    public string? Pause { get; set; }
-
     /// <summary>Whether this member leads, and its autopilot is turned on and has nothing to do.</summary>
     public bool IsAutopilotIdle { get; set; }
 

@@ -35,6 +35,7 @@ internal sealed class MemberInspector : IDisposable
             node.Rpc.Handle(DoctorRpc.Probe, (_, _) => ValueTask.FromResult(probe.Respond())),
             node.Rpc.Handle(DoctorRpc.Report, (_, _) => ValueTask.FromResult(ReportJson.Write(Report(replica.Status)))),
             node.Rpc.Handle(DoctorRpc.RootReport, ExamineAsync),
+            node.Rpc.Handle(CallDelay.Topic, (_, _) => ValueTask.FromResult(CallDelay.Respond(replica))),
         ];
     }
 
@@ -60,7 +61,6 @@ internal sealed class MemberInspector : IDisposable
                 CpuSeconds = Math.Round(Environment.CpuUsage.TotalTime.TotalSeconds, 3),
                 MemoryBytes = Environment.WorkingSet,
                 Watches = status.WatchCount,
-                Pause = status.Raft.SpacePause,
                 IsAutopilotIdle = status.Raft.IsAutopilotIdle,
                 LocalReads = metrics.Reads.Local,
                 LeaderReads = metrics.Reads.Total(ReadPath.Leader),
@@ -90,15 +90,11 @@ internal sealed class MemberInspector : IDisposable
         root.Time = DateTimeOffset.UtcNow;
         root.LacksDate = !StoreTime.IsAgreed(replica.Time);
         root.ObserverClocks = ObserverClockReport.Of(status.Raft.ObserverClocks);
-        root.IsDiskStalled = status.Raft is { Stall: not null, Wait.Cause: Raft.Model.StallCause.Disk };
-        root.ApplyLacksValue = status.Raft.ApplyLacksData;
         root.NewerObservers = status.Raft.NewerObservers;
         root.CheckpointIndex = status.Raft.CheckpointIndex;
         root.Versions = status.VersionCount;
-        root.HistoryBytes = replica.Machine.Current.HistoryBytes;
         root.Leases = replica.Machine.Current.Leases;
         root.LeaseShare = replica.Machine.Current.LeaseShare;
-        root.DiffersAt = Math.Max(status.Raft.QuarantinedAt, status.Raft.StatesDifferAt);
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);
@@ -129,7 +125,6 @@ internal sealed class MemberInspector : IDisposable
             RepairedRecords = damage.Repaired,
             LostValues = damage.NamesOf(isHistory: false),
             LostHistory = damage.NamesOf(isHistory: true),
-            CopiesMayBeLeft = !damage.AllResponded,
             Port = Port?.Examine(),
         };
     }

@@ -149,6 +149,39 @@ internal sealed record MemberReport
     /// <summary>Whether the member lacks the current value of some key, and has found no copy.</summary>
     public bool HasLostValues { get; set; }
 
+    /// <summary>
+    /// Whether the member's writes are stalled by its own disk. Such a stall is worth reporting even while there is no
+    /// leader.
+    /// </summary>
+    public bool IsDiskStalled { get; set; }
+
+    /// <summary>
+    /// Whether the next committed write cannot be applied, because it needs a damaged value that has no copy.
+    /// </summary>
+    public bool ApplyLacksValue { get; set; }
+
+    /// <summary>
+    /// How many of the bytes in use are history, which Loom drops by itself when the quota needs the space.
+    /// </summary>
+    public long HistoryBytes { get; set; }
+
+    /// <summary>
+    /// The log index at which this member's data was found to differ from that of others, or 0 if it was not.
+    /// </summary>
+    public long DiffersAt { get; set; }
+
+    /// <summary>Whether a member that did not respond may still have a good copy of the lost values.</summary>
+    public bool CopiesMayBeLeft { get; set; }
+
+    /// <summary>Why the member's log or applier is waiting for disk space, or null if neither is.</summary>
+    public string? SpacePause { get; set; }
+
+    /// <summary>Whether the member's data directory was deleted while it ran.</summary>
+    public bool HasLostFiles { get; set; }
+
+    /// <summary>Whether the member refuses puts because its keys fill its memory.</summary>
+    public bool LacksMemory { get; set; }
+
     /// <summary>Why the member refuses puts for lack of disk space, or null if it does not.</summary>
     public string? SpaceRefusal { get; set; }
 

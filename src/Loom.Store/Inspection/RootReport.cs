@@ -17,11 +17,6 @@ internal sealed record RootReport
     /// <summary>The number of versions of keys that the member keeps, including their history.</summary>
     public long Versions { get; set; }
 
-    /// <summary>
-    /// How many of the bytes in use are history, which Loom drops by itself when the quota needs the space.
-    /// </summary>
-    public long HistoryBytes { get; set; }
-
     public int Leases { get; set; }
 
     /// <summary>How much of the limit of leases is used. At 1, puts with a time to live are refused.</summary>
@@ -29,11 +24,6 @@ internal sealed record RootReport
 
     /// <summary>Whether authentication is enabled, or null if this member has no data yet and cannot tell.</summary>
     public bool? UsersEnabled { get; set; }
-
-    /// <summary>
-    /// The log index at which this member's data was found to differ from that of others, or 0 if it was not.
-    /// </summary>
-    public long DiffersAt { get; set; }
 
     /// <summary>
     /// The report on the data directory's file system. It is null if that did not respond, and
@@ -56,19 +46,10 @@ internal sealed record RootReport
     /// </summary>
     public string? LostHistory { get; set; }
 
-    /// <summary>Whether a member that did not respond may still have a good copy of the lost values.</summary>
-    public bool CopiesMayBeLeft { get; set; }
-
     /// <summary>How many recent flushes of the log <see cref="FlushMilliseconds"/> is the median of.</summary>
     public int Flushes { get; set; }
 
     public double FlushMilliseconds { get; set; }
-
-    /// <summary>
-    /// Whether the member's writes are stalled by its own disk. Such a stall is worth reporting even while there is no
-    /// leader.
-    /// </summary>
-    public bool IsDiskStalled { get; set; }
 
     public ProcessReport Process { get; set; } = new();
 
@@ -93,11 +74,6 @@ internal sealed record RootReport
 
     /// <summary>The links from this member to each other member.</summary>
     public IReadOnlyList<LinkReport> Links { get; set; } = [];
-
-    /// <summary>
-    /// Whether the next committed write cannot be applied, because it needs a damaged value that has no copy.
-    /// </summary>
-    public bool ApplyLacksValue { get; set; }
 
     /// <summary>Whether the member does not know the cluster's agreed date, so that timed work on it waits.</summary>
     public bool LacksDate { get; set; }

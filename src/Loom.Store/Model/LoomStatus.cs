@@ -184,6 +184,9 @@ public sealed record LoomStatus
     /// </summary>
     public string? LowDiskReason { get; init; }
 
+    /// <summary>Whether this replica refuses puts because its keys fill its memory.</summary>
+    internal bool LacksMemory { get; init; }
+
     /// <summary>The full status of the Raft engine, for Loom's own server and tests.</summary>
     internal RaftNodeStatus Raft { get; }
 

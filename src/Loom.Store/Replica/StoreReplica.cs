@@ -70,6 +70,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         Options = options;
         Reads = new LocalReads(machine);
         bounded = new BoundedReads(ConfirmAsync, time);
+        Freshness = new ReplicaFreshness(ConfirmAsync);
         Hashes = new HashQueue(Reads);
         Renewals = new LeaseRenewals(ProposeAsync);
         ClientSessions = new ClientSessions(node, options.RequestTimeout);
@@ -200,6 +201,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 Alarms = state.Alarms.All,
                 IsPausedAfterRestore = state.Alarms.Has(Alarm.RestorePause),
                 LowDiskReason = maintenance.Refusal,
+                LacksMemory = maintenance.LacksMemory,
                 QuotaBytes = maintenance.QuotaBytes,
                 DiskFreeBytes = maintenance.FreeBytes,
                 KeyCount = state.Index.LiveKeys,
@@ -216,6 +218,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             };
         }
     }
+
+    /// <summary>The read barriers of the health probes.</summary>
+    public ReplicaFreshness Freshness { get; }
 
     /// <summary>The reads and writes of the last minute.</summary>
     public LoadReport Load => load?.Report() ?? default;

@@ -81,11 +81,11 @@ internal sealed class BalancerEndpointsTests
     }
 
     [Test]
-    public async Task Where_puts_are_refused_no_writes_are_sent()
+    public async Task A_full_store_is_still_ready()
     {
         await using TestNode node = await TestNode.StartAsync();
         await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(7));
-        Assert.That(await GetAsync(node, "/lb/write"), Is.EqualTo((503, "no: alarm NOSPACE: puts are refused\n")));
+        Assert.That((await GetAsync(node, "/lb/write")).Status, Is.EqualTo(200));
         Assert.That((await GetAsync(node, "/lb/read")).Status, Is.EqualTo(200));
         Assert.That((await GetAsync(node, "/lb/leader")).Status, Is.EqualTo(200));
     }

@@ -8,7 +8,8 @@ namespace Loom.Scenarios.Drills;
 
 /// <summary>
 /// Writes through each member all the time, and asks its probe beside that. A probe lies if it is green while that
-/// member's writes have failed for more than five seconds.
+/// member's writes have failed for more than five seconds in which another member's succeeded. The probes also lie if all
+/// are red for that long while writes succeed (rule N7).
 /// </summary>
 internal sealed class ProbeAudit : IAsyncDisposable
 {
@@ -22,6 +23,10 @@ internal sealed class ProbeAudit : IAsyncDisposable
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly CancellationTokenSource stop = new();
     private readonly ConcurrentQueue<string> lies = [];
+
+    // Since when the writes of each member have succeeded without a failure, and when the last of them started.
+    private readonly ConcurrentDictionary<string, (TimeSpan Since, TimeSpan Last)> serving = [];
+    private readonly ConcurrentDictionary<string, TimeSpan> greenAt = [];
     private readonly Task running;
 
     public ProbeAudit(ProcessCluster cluster) => running = Task.WhenAll(cluster.Members.Select(WatchAsync));
@@ -45,11 +50,18 @@ internal sealed class ProbeAudit : IAsyncDisposable
 
             // The write begins after the probe, so it fails only if the probe has promised too much.
             bool isGreen = (await member.ProbeAsync()).IsGreen;
+            if (isGreen)
+            {
+                greenAt[member.Name] = clock.Elapsed;
+            }
+
             bool isWritten = await TryWriteAsync(member);
+            NoteWrite(member.Name, began, isWritten);
             failingSince = isWritten ? null : failingSince ?? began;
             if (
                 isGreen
                 && began - failingSince > Grace
+                && serving.Values.Any(other => began - other.Since > Grace && other.Last > began - Grace)
                 && member is { ShouldRun: true, IsRunning: true }
                 && member.Life == life
             )
@@ -60,6 +72,27 @@ internal sealed class ProbeAudit : IAsyncDisposable
             }
 
             await Task.Delay(Pause);
+        }
+    }
+
+    private void NoteWrite(string name, TimeSpan began, bool isWritten)
+    {
+        if (!isWritten || stop.IsCancellationRequested)
+        {
+            serving.TryRemove(name, out _);
+            return;
+        }
+
+        // A write that has waited for long may have spanned an outage, so the count starts again after it.
+        bool goesOn =
+            serving.TryGetValue(name, out (TimeSpan Since, TimeSpan Last) before) && clock.Elapsed - began < Grace;
+        TimeSpan since = goesOn ? before.Since : clock.Elapsed;
+        serving[name] = (since, began);
+        if (began - since > Grace && greenAt.Values.All(at => began - at > Grace))
+        {
+            lies.Enqueue(
+                $"no probe was green at {began.TotalSeconds:F1} s, and {name} writes since {since.TotalSeconds:F1} s"
+            );
         }
     }
 

@@ -5,16 +5,18 @@ namespace Loom.Scenarios.Processes;
 
 /// <summary>
 /// A real HAProxy before a cluster, as in docs/operate/load-balancers.md: TCP, the members of one datacenter, the
-/// others as backup, each asked whether a write would go through.
+/// others as backup, each asked whether it is ready.
 /// </summary>
 internal sealed class HaproxyProcess : IDisposable
 {
     private readonly WatchedProcess process = new();
     private readonly string file;
 
-    private HaproxyProcess(string program, string file, int port)
+    private HaproxyProcess(int port, string configuration)
     {
-        this.file = file;
+        string program = Require();
+        file = Path.GetTempFileName();
+        File.WriteAllText(file, configuration);
         Endpoint = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{port}");
 
         // In the foreground: it ends with what started it.
@@ -44,13 +46,23 @@ internal sealed class HaproxyProcess : IDisposable
             [$"    server etcd {etcd}", .. cluster.Members.Select(n => $"    server {n.Name} {n.Endpoint}")]
         );
 
+    /// <summary>Runs the configuration that the page prints, with only its addresses replaced.</summary>
+    public static HaproxyProcess StartFromPage(ProcessCluster cluster)
+    {
+        int port = FreePorts.Take();
+        IEnumerable<string> lines = File.ReadLines(Path.Combine(TestRun.Repository, "docs/operate/load-balancers.md"))
+            .SkipWhile(line => line != "    defaults")
+            .TakeWhile(line => !line.StartsWith("        server ", StringComparison.Ordinal))
+            .Select(line => line.Replace(":2379", $":{port}", StringComparison.Ordinal))
+            .Concat(cluster.Members.Select((n, i) => $"    server {n.Name} {n.Endpoint}{(i == 0 ? "" : " backup")}"));
+        return new HaproxyProcess(port, string.Join('\n', lines) + "\n");
+    }
+
     private static HaproxyProcess Start(string path, string timing, IEnumerable<string> servers)
     {
-        string program = Require();
         int port = FreePorts.Take();
-        string file = Path.GetTempFileName();
-        File.WriteAllText(
-            file,
+        return new HaproxyProcess(
+            port,
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"""
@@ -74,7 +86,6 @@ internal sealed class HaproxyProcess : IDisposable
                 """
             )
         );
-        return new HaproxyProcess(program, file, port);
     }
 
     public void Dispose()

@@ -33,7 +33,7 @@ internal sealed class WithoutQuorumTests
         Assert.That(well.GetProperty("can_lose_datacenter").GetBoolean(), Is.True);
 
         await cluster.StopAsync(2);
-        await UntilAsync(8, "status -o table", "No member in south responds.\ncluster ");
+        await UntilAsync(9, "status -o table", "No member in south responds.\ncluster ");
 
         await cluster.StopAsync(1);
         CommandRun status = await UntilAsync(
@@ -61,11 +61,11 @@ internal sealed class WithoutQuorumTests
     {
         await EnableUsersAsync();
         await CutEastOffAsync();
-        await UntilAsync(8, "status --user root:old", "east1 is cut off.");
+        await UntilAsync(9, "status --user root:old", "critical member-cut-off: east1");
         await UntilAsync(9, "doctor --user root:old", "member-cut-off\teast1");
 
         // East does not know the token that west gives.
-        await UntilAsync(8, "status --user root:old", "east1\tvoter, no quorum", member: 1);
+        await UntilAsync(9, "status --user root:old", "east1\tvoter, no quorum", member: 1);
 
         await CtlAsync("--user root:old user passwd root --interactive=false", "new");
         await UntilAsync(0, "put a 2 --user root:new", member: 1);

@@ -75,10 +75,17 @@ internal sealed class RulesTests
             "Warning observer-newer"
         ),
         ("failed", p => p["b"].Failure = "the disk broke", "Critical member-failed b"),
-        ("other data", p => p["b"].Root!.DiffersAt = 7, "Critical data-differs b"),
+        ("other data", p => p["b"].DiffersAt = 7, "Critical data-differs b"),
         ("alarm CORRUPT", p => p.Everywhere(m => m.Alarms = [new("CORRUPT", 0xb)]), "Critical data-differs"),
+        ("deleted", p => p["b"].HasLostFiles = true, "Critical files-deleted b"),
+        ("no copy", p => p.Everywhere(m => m.CommitIndex = 5), "Critical few-copies"),
+        (
+            "a warning",
+            p => p.Member("b").Facts = p["b"] with { Root = null, Warnings = ["Look."] },
+            "Warning member-warns b"
+        ),
         ("behind", p => p.Link("b", "a").EntriesBehind = 5, "Warning member-lags b"),
-        ("copying", p => (p.Link("b", "a").EntriesBehind, p["b"].Copy) = (5, new(0, 0)), "Note member-lags b"),
+        ("copying", p => (p.Link("b", "a").EntriesBehind, p["b"].Copy) = (5, new(0, 0)), "Warning member-lags b"),
         ("cut between two followers", p => Cut(p, "b", "c", "refused"), "Warning link-cut b,c"),
         ("one way", p => Cut(p, "b", "c", null), "Warning link-one-way b,c"),
         ("cut from the asked member", CutFromAsked, "Warning link-cut a,c; Warning not-examined c"),
@@ -140,7 +147,7 @@ internal sealed class RulesTests
         ("disk below its limit", p => p["b"].Root!.Disk!.FreeBytes = 63 * MiB, "Critical disk-full b"),
         ("alarm LOWDISK", p => p["b"].Alarms = [new("LOWDISK", 0xb)], "Critical disk-full b"),
         ("alarm LOWDISK of no member", p => p["b"].Alarms = [new("LOWDISK", 0xf)], ""),
-        ("paused", p => p["b"].Activity!.Pause = "no space", "Critical disk-full b"),
+        ("paused", p => p["b"].SpacePause = "no space", "Critical disk-full b"),
         ("enough inodes", p => p["b"].Root!.Disk!.FreeInodes = 100, ""),
         ("few inodes", p => p["b"].Root!.Disk!.FreeInodes = 99, "Warning disk-low b"),
         ("no inodes", p => p["b"].Root!.Disk!.FreeInodes = 0, "Critical disk-full b"),
@@ -148,14 +155,14 @@ internal sealed class RulesTests
         ("records were repaired", p => p["b"].Root!.RepairedRecords = 2, "Note records-repaired b"),
         (
             "a write needs it",
-            p => (p["b"].Root!.LostValues, p["b"].Root!.ApplyLacksValue) = ("a key", true),
+            p => (p["b"].HasLostValues, p["b"].ApplyLacksValue) = (true, true),
             "Critical writes-blocked b"
         ),
-        ("a value is lost", p => p["b"].Root!.LostValues = "a key", "Critical value-lost b"),
+        ("a value is lost", p => p["b"].HasLostValues = true, "Critical value-lost b"),
         ("an old value is lost", p => p["b"].Root!.LostHistory = "a key", "Warning history-lost b"),
         (
             "a copy may be left",
-            p => (p["b"].Root!.LostValues, p["b"].Root!.CopiesMayBeLeft) = ("a key", true),
+            p => (p["b"].HasLostValues, p["b"].CopiesMayBeLeft) = (true, true),
             "Critical copy-unreachable b"
         ),
         ("backups fail", p => p["b"].Root!.Archive = new() { Problem = "No space." }, "Warning backup-fails b"),

@@ -66,7 +66,7 @@ internal sealed class QuotaProcessTests
         Assert.That(Ctl(false, "alarm", "list"), Does.Match("^memberID:[0-9]+ alarm:NOSPACE \n$"));
         Assert.That(Ctl(true, "put", "a", "1"), Does.Contain("etcdserver: mvcc: database space exceeded"));
         (int code, string status) = await LoomAsync("status", "-o", "table", "--endpoints", endpoint);
-        Assert.That(code, Is.EqualTo(8), status);
+        Assert.That(code, Is.EqualTo(9), status);
         Assert.That(
             status,
             Does.Contain("alarm NOSPACE of default: puts are refused")

@@ -100,14 +100,17 @@ internal sealed class TrustTests
         }
 
         await cluster.WaitUntilReadyAsync();
-        Task<CommandRun> StatusAsync(string line) =>
+        Task<CommandRun> StatusAsync(int code, string line) =>
             Wait.UntilAsync(
                 () => CommandRun.OfAsync("status", "--endpoints", cluster.Endpoint(0)),
-                run => run.Code == 8 && run.Output.Contains(line, StringComparison.Ordinal),
+                run => run.Code == code && run.Output.Contains(line, StringComparison.Ordinal),
                 _ => cluster.Errors()
             );
         string warning = $"The peer certificate in {folder["south.crt"]} expires at";
-        Assert.That((await StatusAsync("south1 has a warning.")).Output, Does.Contain("south1: " + warning));
+        Assert.That(
+            (await StatusAsync(8, "A member has a warning: south1.")).Output,
+            Does.Contain("south1: " + warning)
+        );
         Assert.That(
             (await CommandRun.OfAsync("events", "--endpoints", cluster.Endpoint(2))).Output,
             Does.Contain(warning)
@@ -123,7 +126,7 @@ internal sealed class TrustTests
         await Wait.UntilAsync(frames.ReadLineAsync, line => line!.Contains(warning, StringComparison.Ordinal));
 
         await File.WriteAllTextAsync(folder["ca.crt"], kept);
-        await StatusAsync("south1 is cut off.");
+        await StatusAsync(9, "member-cut-off: south1");
     }
 
     [Test]

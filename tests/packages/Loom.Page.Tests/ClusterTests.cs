@@ -42,7 +42,7 @@ internal sealed class ClusterTests : BrowserTest
         await fleet.StopAsync("south1");
         await Expect(View.Locator("h1")).ToHaveTextAsync("No member in south responds.");
         await Expect(Rows("Members in south")).ToContainTextAsync("down");
-        await Expect(View.Locator(".verdict.warn"))
+        await Expect(View.Locator(".verdict.bad"))
             .ToContainTextAsync("The loss of one more voter can stop all writes.");
         await Expect(View.Locator(".map .link.bad")).ToHaveCountAsync(2);
 

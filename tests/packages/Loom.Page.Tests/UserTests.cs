@@ -112,8 +112,8 @@ internal sealed class UserTests : BrowserTest
         Assert.That(
             string.Join(' ', report.AsObject().Select(field => field.Key)),
             Is.EqualTo(
-                "role commit_index applied_index disk_free_bytes holds_read_lease observers copy failure stall has_lost_values space_refusal "
-                    + "warnings autopilot activity version members"
+                "role commit_index applied_index disk_free_bytes holds_read_lease observers copy "
+                    + "autopilot activity version members"
             )
         );
     }

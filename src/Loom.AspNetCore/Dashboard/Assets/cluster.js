@@ -2,14 +2,14 @@
 import { h } from "./dom.js";
 
 const KEPT_MILLISECONDS = 300_000;
+
+// The badge of a member that has one of these findings of the doctor.
 const STATES = {
-  Up: ["up", "good"],
-  Behind: ["behind", "warn"],
-  Silent: ["silent", "warn"],
-  CutOff: ["cut off", "warn"],
-  Trouble: ["in trouble", "bad"],
-  Unheard: ["down", "bad"],
-  NotAsked: ["not asked", "plain"],
+  "member-down": ["down", "bad"],
+  "member-unknown": ["unknown", "plain"],
+  "member-cut-off": ["cut off", "warn"],
+  "member-lags": ["behind", "warn"],
+  "not-examined": ["silent", "warn"],
 };
 
 /** now: the newest picture, or null. past: one point a second for the charts. */
@@ -27,7 +27,7 @@ export function take(frame) {
     member.name ||= member.id;
     member.datacenter ||= "unknown";
     member.leads = member === leader;
-    [member.state, member.tone] = stateOf(member, leader);
+    [member.state, member.tone] = stateOf(member, frame);
     member.load = loadOf(member.report?.activity, before.get(member.id));
     member.rtt = leader && !member.leads ? roundTrip([leader], [member]) : null;
     member.lag = lagOf(member, leader);
@@ -65,14 +65,17 @@ export function readsOf(members) {
   return { all, share: local / all };
 }
 
-/** Without a leader, this page's member cannot tell a dead member from its own broken network. */
-function stateOf({ condition, report }, leader) {
-  if (condition === "Unheard" && !leader) return ["unknown", "plain"];
-  if (condition === "Behind" && report?.copy?.estimated_bytes > 0) {
+/** The findings come with the most severe first. */
+function stateOf({ name, report }, { findings, observer }) {
+  if (observer) return ["not asked", "plain"];
+  const own = findings.filter(({ members }) => members.includes(name));
+  const worst = own.find(({ code, severity }) => STATES[code] || severity === "critical");
+  if (!worst) return ["up", "good"];
+  if (worst.code === "member-lags" && report?.copy?.estimated_bytes > 0) {
     const share = Math.min(1, report.copy.bytes / report.copy.estimated_bytes);
     return [`copying ${Math.round(100 * share)} %`, "warn"];
   }
-  return STATES[condition];
+  return STATES[worst.code] ?? ["in trouble", "bad"];
 }
 
 function toneOf(members) {
@@ -129,9 +132,9 @@ function figures(all) {
 
 const brief = ({ writes, p99 }) => ({ writes, p99 });
 
-function verdictOf({ condition, headline, canLoseVoters, placement, problem }) {
-  const tone = { Ok: canLoseVoters > 0 ? "good" : "plain", Degraded: "warn", NoQuorum: "bad" }[condition];
-  return { tone, headline, details: problem ?? (condition === "Ok" ? "" : placement) };
+function verdictOf({ severity, headline, canLoseVoters, placement, problem }) {
+  const tone = { note: canLoseVoters > 0 ? "good" : "plain", warning: "warn", critical: "bad" }[severity];
+  return { tone, headline, details: problem ?? (severity === "note" ? "" : placement) };
 }
 
 /** The pages of the other members. A page with TLS offers none without it, because the user would log in there. */

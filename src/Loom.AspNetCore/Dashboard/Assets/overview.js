@@ -7,11 +7,6 @@ import { map } from "./map.js";
 import { charts } from "./chart.js";
 import { eventTable } from "./events.js";
 
-const ALARMS = {
-  NOSPACE: "The store is full and refuses puts. Delete keys and compact the history, or raise the quota.",
-  LOWDISK: "The disk is nearly full. Free some space.",
-  CORRUPT: "A replica differs from the others. Run: loom status",
-};
 const SIGNS = { good: "M7 12.5l3.5 3.5L17 9", warn: "M12 7v6m0 4h0", bad: "M8 8l8 8m0-8l-8 8", plain: "M12 7h0m0 4v6" };
 
 export const overview = ({ span }, draw) => {
@@ -54,16 +49,8 @@ export const stateBadge = (member) => badge(member.tone, member.state);
 export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);
 const observersOf = (members) => members.reduce((all, { report }) => all + (report?.observers ?? 0), 0);
 
-function verdict({ verdict: { tone, headline, details }, members, alarms, leader, observer }) {
-  const nameOf = (id) => members.find((member) => member.id === id)?.name;
+function verdict({ verdict: { tone, headline, details }, findings, leader, observer }) {
   const { autopilot, activity } = leader?.report ?? {};
-  const troubleOf = ({ report }) => report?.failure ?? report?.activity.pause ?? report?.space_refusal;
-  const findings = [
-    ...alarms.map(
-      ({ kind, member }) => `Alarm ${kind}${nameOf(member) ? ` on ${nameOf(member)}` : ""}. ${ALARMS[kind] ?? ""}`,
-    ),
-    ...members.filter(troubleOf).map((member) => `${member.name}: ${troubleOf(member)}`),
-  ];
   return h(
     `section.verdict.${tone}`,
     h(
@@ -79,10 +66,11 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
       observer ? h("p", "Only the page of a member shows the health of the members.", otherPages()) : null,
       !observer && !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
       tone !== "good" && autopilot && !activity.is_autopilot_idle ? h("p", `Autopilot: ${autopilot}`) : null,
-      findings.map((text) => note("bad", text)),
-      members.map(({ name, report }) => report?.stall && note("bad", `${name}: ${report.stall}`)),
-      members.flatMap(({ name, report }) =>
-        (report?.warnings ?? []).map((text) => note(report.has_lost_values ? "bad" : "warn", `${name}: ${text}`)),
+      [...Map.groupBy(findings, ({ code }) => code)].map(([code, same]) =>
+        note(
+          same[0].severity === "critical" ? "bad" : "warn",
+          `${code}: ${same.map(({ seen }) => seen).join(" ")} ${same[0].fix}`,
+        ),
       ),
     ),
   );

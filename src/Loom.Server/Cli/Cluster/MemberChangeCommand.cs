@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Doctor;
 using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
@@ -135,7 +137,14 @@ internal sealed class MemberChangeCommand
         ClusterMember[] then = [.. members.Except(joining), .. joining.Select(m => m with { Role = "voter" })];
         return joining.Length == 0
             ? null
-            : $"once {string.Join(", ", joining.Select(MemberTable.NameOf))} {(joining.Length == 1 ? "has" : "have")} the data and {(joining.Length == 1 ? "votes" : "vote")}: {LossSentence.Of(then, [.. members.Where(m => m.Missing && m.Role == "voter")], goal)}";
+            : $"once {string.Join(", ", joining.Select(MemberTable.NameOf))} {(joining.Length == 1 ? "has" : "have")} the data and {(joining.Length == 1 ? "votes" : "vote")}: {Losses(then, goal)}";
+    }
+
+    private static string Losses(ClusterMember[] members, string goal)
+    {
+        ClusterView cluster = new(ClusterReport.ListedBy(new MemberReport { Members = members, PlacementGoal = goal }));
+        MemberId[] missing = [.. members.Where(m => m.Missing).Select(m => new MemberId(m.Id))];
+        return Raft.FurtherLosses.Sentence(cluster.Configuration, missing, noQuorum: false, []);
     }
 }
 

@@ -14,12 +14,18 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
     public int Exit =>
         Seen.Endpoints.All(endpoint => endpoint.State == EndpointState.Down) && Seen.Cluster is null
             ? ExitCode.Unreachable
-            : Worst switch
-            {
-                Severity.Critical => ExitCode.Unhealthy,
-                Severity.Warning => ExitCode.Warning,
-                _ => ExitCode.Ok,
-            };
+            : ExitOf(Worst);
+
+    public static int ExitOf(Severity worst) =>
+        worst switch
+        {
+            Severity.Critical => ExitCode.Unhealthy,
+            Severity.Warning => ExitCode.Warning,
+            _ => ExitCode.Ok,
+        };
+
+    public static FindingOutput Describe(Finding one) =>
+        new(one.Check.Code, Name(one.Severity), one.Members, one.Check.Title, one.Seen, one.Check.Fix);
 
     /// <summary>
     /// The highest severity of the findings. It is critical if no member gave facts, whatever the user ignores, because
@@ -112,14 +118,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
         new(
             Result,
             Summary,
-            Findings.Select(one => new FindingOutput(
-                one.Check.Code,
-                Name(one.Severity),
-                one.Members,
-                one.Check.Title,
-                one.Seen,
-                one.Check.Fix
-            )),
+            Findings.Select(Describe),
             Seen.Cluster is { } cluster
                 ? JsonSerializer.SerializeToElement(cluster, ClusterReportJson.Default.ClusterReport)
                 : null

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using Loom.AspNetCore.Health;
+using Loom.AspNetCore.Doctor;
 using Loom.Client.Options;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Shell;
@@ -19,17 +19,16 @@ internal static class StatusCommand
     {
         Command command = new(
             "status",
-            "Show the members by datacenter, and what may be lost; exit code 8 when a member is not well, 5 without a quorum, 9 when one failed"
+            "Show the members by datacenter, and what may be lost; exit code 8 for a warning, 9 for a critical finding, 5 without a quorum"
         );
         return common.SetAction(command, async (_, session) =>
         {
             StatusSurvey survey = await StatusSurvey.TakeAsync(session);
-            ClusterSummary summary = ClusterSummary.Of(survey.Observe());
+            ClusterSummary summary = survey.Summarize();
             Write(session, survey, summary);
             return survey.Responses.Any(own => own.Failure is not null) ? ExitCode.Unhealthy
-                : summary.Condition == ClusterCondition.NoQuorum ? ExitCode.NoQuorum
-                : summary.Condition == ClusterCondition.Degraded ? ExitCode.Warning
-                : ExitCode.Ok;
+                : summary.HasQuorum ? DoctorReport.ExitOf(summary.Severity)
+                : ExitCode.NoQuorum;
         });
     }
 
@@ -45,7 +44,7 @@ internal static class StatusCommand
         }
 
         // In the plain form the headline comes after the rows, because scripts read the rows from the first line on.
-        string[] headline = summary.Condition == ClusterCondition.Ok ? [] : [summary.Headline];
+        string[] headline = summary.Severity == Severity.Note ? [] : [summary.Headline];
         if (session.Data.Mode == OutputMode.Table)
         {
             Array.ForEach(headline, session.Data.Line);
@@ -78,19 +77,9 @@ internal static class StatusCommand
             Array.ForEach(headline, session.Data.Line);
         }
 
-        foreach (string line in survey.Responses.SelectMany(own => own.Warnings.Select(text => $"{own.Name}: {text}")))
+        foreach (FindingOutput finding in summary.Findings.Select(DoctorReport.Describe))
         {
-            session.Data.Line(line);
-        }
-
-        foreach (MemberReport own in survey.Responses.Where(own => own.Stall is not null))
-        {
-            session.Data.Line($"{own.Name}: {own.Stall}");
-        }
-
-        foreach (StatusRow row in rows.Where(r => r.Own is { Failure.Length: > 0 }))
-        {
-            session.Data.Line($"{row.Member.Name} failed: {row.Own!.Failure}");
+            session.Data.Line($"{finding.Severity} {finding.Code}: {finding.Seen}");
         }
 
         foreach (string line in Unconnected(rows))
@@ -135,8 +124,8 @@ internal static class StatusCommand
         }
 
         session.Data.Line(
-            survey.HasQuorum && survey.Observe().IsStateAtRisk ? "Stop no member until the others have the data."
-            : survey.HasQuorum ? survey.Placement
+            summary.HasQuorum ? summary.Placement
+            : newest is { ClusterId: 0, Failure: { } failure } ? $"{newest.Name} failed: {failure}"
             : newest is { ClusterId: 0, Problem.Length: > 0 } ? $"{newest.Name}: {newest.Problem}."
             : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
             : "No member that responded has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
@@ -178,10 +167,11 @@ internal static class StatusCommand
             $"{newest.ClusterId:x}",
             Leader: NameOf(newest.LeaderId),
             SeenBy: newest.Name,
-            survey.HasQuorum,
-            Healthy: summary.Condition == ClusterCondition.Ok,
+            summary.HasQuorum,
+            Healthy: summary.Severity == Severity.Note,
             summary.Headline,
-            newest.Placement,
+            summary.Findings.Select(DoctorReport.Describe),
+            summary.Placement,
             newest.PlacementGoal,
             summary.CanLoseVoters,
             summary.CanLoseDatacenter,

@@ -12,6 +12,7 @@ internal sealed record StatusOutput(
     bool Quorum,
     bool Healthy,
     string Headline,
+    IEnumerable<FindingOutput> Findings,
     string Placement,
     string PlacementGoal,
     int FurtherVotersThatMayBeLost,

@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Health;
-using Loom.Raft;
+using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Doctor;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
@@ -27,31 +27,6 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
     /// <summary>The leader's own report, or null if it gave none.</summary>
     public MemberReport? Leader => Rows.FirstOrDefault(row => row.Member.Id == Newest.LeaderId)?.Own;
 
-    /// <summary>
-    /// The voters that cannot be counted on, because the newest leader says so, or because neither this command nor any
-    /// member reaches them. A client port that does not respond is not enough.
-    /// </summary>
-    private ClusterMember[] Missing =>
-        [
-            .. Rows.Where(row => LossSentence.IsVoter(row.Member) && (row.Member.Missing || !IsHeard(row)))
-                .Select(row => row.Member),
-        ];
-
-    /// <summary>The broken links between members, as the members that responded report them.</summary>
-    private CutLink[] Cuts =>
-        [
-            .. from own in Responses
-            from other in own.Members
-            where !other.Connected
-            select new CutLink(new MemberId(own.MemberId), new MemberId(other.Id)),
-        ];
-
-    /// <summary>A sentence on which further members or datacenters the cluster can lose.</summary>
-    public string Placement =>
-        Newest.LeaderId == Newest.MemberId && Missing.All(member => member.Missing)
-            ? Newest.Placement
-            : LossSentence.Of(Newest.Members, Missing, Newest.PlacementGoal, Cuts);
-
     public static async Task<StatusSurvey> TakeAsync(CommandSession session)
     {
         MemberReport first = await ReportCalls.FirstAsync(session);
@@ -64,7 +39,7 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         }
 
         StatusSurvey survey = new(newest, rows, newest.CommitIndex);
-        for (int i = 0; i < MostPauses && survey.HasQuorum && survey.Rows.Any(survey.Lags); i++)
+        for (int i = 0; i < MostPauses && survey.HasQuorum && survey.Rows.Sum(survey.EntriesBehind) > 0; i++)
         {
             await Task.Delay(Pause, session.CancellationToken);
             survey = await survey.RefreshAsync(first.MemberId, session);
@@ -73,21 +48,23 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         return survey;
     }
 
-    public ClusterObservation Observe() =>
-        new()
+    /// <summary>
+    /// Passes the reports to the doctor's rules. A member whose client port gave no report counts as not asked, because
+    /// this command may have no way to it.
+    /// </summary>
+    public ClusterSummary Summarize()
+    {
+        ClusterReport facts = ClusterReport.ListedBy(Newest);
+        foreach (ExaminedMember member in facts.Members)
         {
-            Viewer = Newest.Name,
-            Configuration = LossSentence.Configuration(Newest.Members, Newest.PlacementGoal),
-            Conditions = Rows.ToDictionary(row => new MemberId(row.Member.Id), ConditionOf),
-            IsFormed = Newest.ClusterId != 0,
-            HasLeader = HasQuorum,
-            MissingVoters = [.. Missing.Select(member => new MemberId(member.Id))],
-            Cuts = Cuts,
-            WithoutState = [.. Responses.Where(own => own.LacksState).Select(own => new MemberId(own.MemberId))],
-            Alarms = [.. Newest.Alarms.Select(alarm => alarm.Kind)],
-            Warned = [.. Responses.Where(own => own.Warnings.Count > 0).Select(own => new MemberId(own.MemberId))],
-            Placement = HasQuorum ? Placement : "",
-        };
+            StatusRow row = Rows.First(one => one.Member.Id == member.MemberId.Value);
+            member.Facts = row.Own;
+            member.IsHeard = IsHeard(row);
+            member.EntriesBehind = EntriesBehind(row);
+        }
+
+        return ClusterSummary.Of(Newest, facts);
+    }
 
     /// <summary>
     /// Returns whether a member responded, or another member receives its pings. An embedded member may have no client
@@ -106,7 +83,7 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
     private static Task<StatusRow[]> CallAllAsync(MemberReport told, StatusRow[] asked, CommandSession session) =>
         Task.WhenAll(
             told.Members.OrderBy(member => member.Datacenter, StringComparer.Ordinal)
-                .ThenBy(member => LossSentence.IsVoter(member) ? 0 : 1)
+                .ThenBy(member => member.Role == "voter" ? 0 : 1)
                 .ThenBy(member => member.Name, StringComparer.Ordinal)
                 .Select(async member =>
                     asked.FirstOrDefault(row => row.Member.Id == member.Id) is { } known
@@ -165,24 +142,13 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
             ),
         };
 
-    private MemberCondition ConditionOf(StatusRow row) =>
-        !IsHeard(row) ? MemberCondition.Unheard
-        : row.Own
-            is { Failure.Length: > 0 }
-                or { SpaceRefusal.Length: > 0 }
-                or { HasLostValues: true }
-                or { Stall: not null, HasLeader: true }
-            ? MemberCondition.Trouble
-        : row.Own is { NoQuorum: true } || (Leader is { } leader && !Hears(leader, row.Member)) ? MemberCondition.CutOff
-        : row.Member.Missing || Lags(row) ? MemberCondition.Behind
-        : MemberCondition.Up;
-
     /// <summary>
-    /// Returns whether a live member is behind: it has not applied what was committed when <c>loom status</c> started
-    /// (<see cref="DueIndex"/>). For a member that gave no report, it uses what the leader knows to be on that member's
-    /// disk.
+    /// Returns how many entries a live member lacks of those that were committed when <c>loom status</c> started. For a
+    /// member that gave no report, it uses what the leader knows to be on that member's disk.
     /// </summary>
-    private bool Lags(StatusRow row) =>
-        IsHeard(row)
-        && (row.Own?.AppliedIndex ?? Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id)?.MatchIndex) < DueIndex;
+    private long EntriesBehind(StatusRow row)
+    {
+        long? reached = row.Own?.AppliedIndex ?? Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id)?.MatchIndex;
+        return IsHeard(row) ? Math.Max(0, (DueIndex - reached) ?? 0) : 0;
+    }
 }
