@@ -10,7 +10,7 @@ public sealed partial class LoomStore
     {
         await Access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         Access.RequireUser();
-        (long revision, long? oldest) = Replica.Machine.ReadTimes(times =>
+        (long revision, long? oldest) = Replica.ReadDates(times =>
             (times.RevisionAt(time.ToUnixTimeMilliseconds()), times.OldestDate)
         );
         if (revision > 0)
@@ -45,7 +45,7 @@ public sealed partial class LoomStore
         long? date =
             revision.Number < Math.Max(2, state.CompactRevision)
                 ? null
-                : Replica.Machine.ReadTimes(times => times.DateOf(revision.Number));
+                : Replica.ReadDates(times => times.DateOf(revision.Number));
         return date is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(date.Value);
     }
 }

@@ -59,6 +59,7 @@ internal static class LoomStoreFactory
         LoomStateMachine machine = new(new KeyIndex(), Records(copy, () => RecordRpc.Sources(Volatile.Read(ref node))))
         {
             Audit = Audit(copy),
+            IsTooLarge = scratch is null ? null : HeapRoom.IsTooLarge,
             Trimming = { Now = static () => MonotonicClock.Nanoseconds },
         };
         RaftNodeOptions raft = copy.ToRaft();

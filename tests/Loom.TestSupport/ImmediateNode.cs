@@ -61,6 +61,9 @@ internal sealed class ImmediateNode : IRaftNode
     /// <summary>Cluster time, ns, but for a microsecond that each entry adds; a test moves it forward.</summary>
     public long ClusterTime { get; set; }
 
+    /// <summary>Returns the elapsed time that is added to <see cref="ClusterTime"/>. By default none passes.</summary>
+    public Func<TimeSpan> Elapsed { get; init; } = static () => TimeSpan.Zero;
+
     /// <summary>Who leads; a test may let it be somebody else, or nobody.</summary>
     public MemberId Leader { get; set; } = Self;
 
@@ -292,7 +295,7 @@ internal sealed class ImmediateNode : IRaftNode
         return ValueTask.CompletedTask;
     }
 
-    private long Stamp => Math.Max(lastStamp, ClusterTime + (index * 1000));
+    private long Stamp => Math.Max(lastStamp, ClusterTime + (long)Elapsed().TotalNanoseconds + (index * 1000));
 
     private void ThrowIfInvalid(bool write)
     {

@@ -89,6 +89,8 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["problem"] = raft.Failure ?? (raft.ClusterId == 0 || raft.IsObserver ? raft.Problem : null),
             ["revision"] = status.Revision.Number,
             ["compacted"] = status.CompactRevision.Number,
+            ["cluster"] = raft.ClusterId == 0 ? null : $"{raft.ClusterId:x}",
+            ["historySince"] = status.HistorySince?.ToUnixTimeMilliseconds(),
             ["keys"] = status.KeyCount,
             ["size"] = status.SizeInUseBytes,
             ["quota"] = status.QuotaBytes,

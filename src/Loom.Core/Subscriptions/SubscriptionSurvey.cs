@@ -18,6 +18,9 @@ internal sealed record SubscriptionReport
 
     public bool HoldsHistory { get; set; }
 
+    /// <summary>The lag up to which its history is held.</summary>
+    public TimeSpan MaxLag { get; set; }
+
     /// <summary>Whether a process runs the subscription now.</summary>
     public bool IsRunning { get; set; }
 
@@ -89,6 +92,7 @@ internal static class SubscriptionSurvey
             Name = name,
             Revision = state.Done.Revision,
             HoldsHistory = state.HoldsHistory(now),
+            MaxLag = state.MaxLag,
             IsRunning = isRunning,
             IsCopying = state.Done.CopyReason is not null,
             LagSeconds = Math.Max(0, Math.Floor((now - since).TotalSeconds)),

@@ -28,7 +28,7 @@ internal sealed class AppliedState
     private byte[] scratch = new byte[4096];
     private long compactRevision;
     private long eraseRevision;
-    private long addedEntryBytes;
+    private long writtenBytes;
     private AlarmTable alarms;
     private PublishedAuth auth;
 
@@ -46,7 +46,7 @@ internal sealed class AppliedState
         content = from.Content;
         Leases = from.Leases;
         eraseRevision = from.Header.State.EraseRevision;
-        addedEntryBytes = from.Header.State.AddedEntryBytes;
+        writtenBytes = from.Header.State.WrittenBytes;
         Times = new RevisionTimes(from.Header.State.Times);
         Times.Compact(compactRevision);
         staged = new StagedView(from.Index, from.Records, Leases) { Import = from.Header.State.Import };
@@ -57,6 +57,12 @@ internal sealed class AppliedState
             LeaseBytes = Leases.MemoryBytes,
         };
         Generation.PublishHistory(content.History);
+        Generation.OldestDate = Times.OldestDate ?? 0;
+        if (from.LacksHistory)
+        {
+            DropHistory(Revision);
+            Publish();
+        }
     }
 
     /// <summary>The index and the records, as far as they are published. Any thread may read them.</summary>
@@ -82,15 +88,30 @@ internal sealed class AppliedState
         new(
             Generation.Index.LiveKeys,
             content.Sums,
-            new MachineState(Revision, compactRevision, alarms, Leases.All(), auth.State, epoch)
+            new MachineState(Revision, OldestRevision, alarms, Leases.All(), auth.State, epoch)
             {
                 Import = staged.Import,
                 Times = Times.ToArray(),
                 EraseRevision = eraseRevision,
                 Catalog = Generation.Index.Secondary.Installed,
-                AddedEntryBytes = addedEntryBytes,
+                WrittenBytes = writtenBytes,
             }
         );
+
+    private long OldestRevision => Math.Max(compactRevision, staged.DroppedRevision);
+
+    /// <summary>
+    /// Drops the history below a revision on this replica alone (rule S10). To readers that is a compaction. The rules
+    /// still see the cluster's compacted revision, so each entry has the same outcome here as on the members.
+    /// </summary>
+    public void DropHistory(long revision)
+    {
+        if (revision > OldestRevision && revision <= Revision && staged.Import is null)
+        {
+            staged.DroppedRevision = revision;
+            Compact(revision);
+        }
+    }
 
     /// <inheritdoc cref="ExpiringVersions.RevisionThatDrops"/>
     public long RevisionThatDrops(long bytes, long versions) =>
@@ -119,7 +140,7 @@ internal sealed class AppliedState
         hash.Begin();
         if (staged.Batch.Revision > Revision && command!.Date > 0)
         {
-            Times.Add(staged.Batch.Revision, command.Date);
+            Times.Add(staged.Batch.Revision, command.Date, entry.ClusterTime / 1_000_000);
         }
 
         Install();
@@ -151,12 +172,14 @@ internal sealed class AppliedState
         Generation.Index.Publish();
         Generation.Publish(Revision, alarms, auth, content.Sums, Leases);
         Generation.PublishHistory(content.History);
-        if (compactRevision != Generation.CompactRevision)
+        Generation.OldestDate = Times.OldestDate ?? 0;
+        Generation.ClusterCompactRevision = compactRevision;
+        if (OldestRevision != Generation.CompactRevision)
         {
-            Generation.PublishCompaction(compactRevision);
+            Generation.PublishCompaction(OldestRevision);
         }
 
-        Generation.AddedEntryBytes = addedEntryBytes;
+        Generation.WrittenBytes = writtenBytes;
         Generation.EraseRevision = eraseRevision;
         Generation.Import = staged.Import;
     }
@@ -181,6 +204,10 @@ internal sealed class AppliedState
         {
             noResponse = NodeErrors.ResponseDamaged(damage);
         }
+        catch (OutcomeUnknownException dropped) when (dropped.Code == LoomErrorCode.Compacted)
+        {
+            noResponse = dropped;
+        }
         catch (WorkExceededException)
         {
             noResponse = NodeErrors.ResponseTooExpensive();
@@ -196,7 +223,7 @@ internal sealed class AppliedState
     private void Begin(in CommittedEntry entry)
     {
         staged.Begin(Revision, compactRevision, alarms, auth.State, entry.ClusterTime, entry.Term, entry.Index);
-        staged.StateBytes = WorkBudget.StateBytes(content.Sums.Records, content.Sums.Bytes) + addedEntryBytes;
+        staged.StateBytes = writtenBytes;
     }
 
     private void Install()
@@ -232,9 +259,7 @@ internal sealed class AppliedState
         if (batch.CompactTo is { } revision)
         {
             compactRevision = revision;
-            content.Compact(revision);
-            Generation.Index.OldTails.Compact(revision);
-            Times.Compact(revision);
+            Compact(OldestRevision);
         }
 
         if (batch.Erases)
@@ -258,6 +283,13 @@ internal sealed class AppliedState
         }
     }
 
+    private void Compact(long revision)
+    {
+        content.Compact(revision);
+        Generation.Index.OldTails.Compact(revision);
+        Times.Compact(revision);
+    }
+
     private void Install(IndexChanges changes)
     {
         // An entry that moves from a fill key to its record ends and begins again, in this order.
@@ -269,7 +301,7 @@ internal sealed class AppliedState
         foreach (EntryChange entry in changes.Added)
         {
             entry.Index.Entries!.Add(entry.Value.Span, entry.Id.Span, new(Revision));
-            addedEntryBytes += entry.Bytes;
+            writtenBytes += entry.Bytes;
         }
 
         if (changes.Catalog is { } catalog)
@@ -294,6 +326,7 @@ internal sealed class AppliedState
         Generation.Records.Append(change.At, record);
         RecordMark mark = RecordMark.Of(change.At, record);
         hash.Add(mark);
+        writtenBytes += WorkBudget.StateBytes(1, mark.Bytes);
         return Install(change, mark);
     }
 

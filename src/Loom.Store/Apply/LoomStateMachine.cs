@@ -140,6 +140,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// </summary>
     public AuditFeed? Audit { get; init; }
 
+    /// <summary>Returns whether a snapshot is too large to load with its history. Only an observer has it.</summary>
+    public Func<StateHeader, bool>? IsTooLarge { get; init; }
+
     public bool ObservesMembers => Audit is not null;
 
     /// <summary>
@@ -184,6 +187,20 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         using (writer.Enter())
         {
             return applied.RevisionThatDrops(bytes, versions);
+        }
+    }
+
+    /// <inheritdoc cref="AppliedState.DropHistory"/>
+    /// <remarks>Only an observer may call it, because a checkpoint of the result cannot replay the log.</remarks>
+    public void DropHistory(long revision)
+    {
+        using (writer.Enter())
+        {
+            if (Volatile.Read(ref closed) == 0)
+            {
+                applied.DropHistory(revision);
+                Publish();
+            }
         }
     }
 
@@ -389,7 +406,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
         try
         {
-            return new StateInstallation(at, described, directory.BeginInstall(), () =>
+            bool skipsHistory = described.State.Import is null && IsTooLarge?.Invoke(described) == true;
+            return new StateInstallation(at, described, directory.BeginInstall(), skipsHistory, () =>
                 Volatile.Write(ref installing, 0)
             )
             {

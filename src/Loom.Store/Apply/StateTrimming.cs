@@ -141,13 +141,17 @@ internal sealed class StateTrimming
     }
 
     /// <summary>
-    /// Switches to the state that has replaced the old one. That leaves nothing to free, because a new state holds no
-    /// compacted version (rule S2). The applier calls it.
+    /// Switches to the state that has replaced the old one. A new state holds no compacted version (rule S2), so only
+    /// history that an observer has dropped by itself is left to free. The applier calls it.
     /// </summary>
     public void Replace(StateGeneration next)
     {
         state = next;
         (compaction, owner) = For(next);
+        if (next.CompactRevision > next.ClusterCompactRevision)
+        {
+            Begin(next.CompactRevision);
+        }
 
         // Call it now, because in an idle cluster no batch will come that does it.
         next.Records.Maintain(owner);
@@ -157,7 +161,7 @@ internal sealed class StateTrimming
 
     private (Compaction Compaction, GenerationOwner Owner) For(StateGeneration next)
     {
-        Compaction compaction = new(next.Index, next.Records, next.CompactRevision);
+        Compaction compaction = new(next.Index, next.Records, next.ClusterCompactRevision);
         return (compaction, new GenerationOwner(writer, next, compaction));
     }
 }

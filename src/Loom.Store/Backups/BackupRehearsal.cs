@@ -28,7 +28,13 @@ internal static class BackupRehearsal
         try
         {
             using Nowhere records = new();
-            using StateInstallation installation = new(backup.Description.At, backup.Header, records, static () => { });
+            using StateInstallation installation = new(
+                backup.Description.At,
+                backup.Header,
+                records,
+                skipsHistory: false,
+                static () => { }
+            );
             await state.InstallAsync(installation, read: null, cancellationToken).ConfigureAwait(false);
             return backup.Report;
         }

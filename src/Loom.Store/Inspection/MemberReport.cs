@@ -60,6 +60,9 @@ internal sealed record MemberReport
 
     public long CompactRevision { get; set; }
 
+    /// <summary>The first whole second that this replica's history reaches, or null if it has no dated write.</summary>
+    public DateTimeOffset? HistorySince { get; set; }
+
     public long Epoch { get; set; }
 
     public int FeatureLevel { get; set; }

@@ -34,6 +34,7 @@ internal static class MemberReports
             ApplyHash = raft.ApplyHash.ToString("x32", CultureInfo.InvariantCulture),
             Revision = status.Revision.Number,
             CompactRevision = status.CompactRevision.Number,
+            HistorySince = status.HistorySince,
             Epoch = status.Epoch,
             FeatureLevel = cluster.FeatureLevel,
             Keys = status.KeyCount,

@@ -22,7 +22,15 @@ internal static class EraseTarget
     public static long Of(StateGeneration state, long asked, long mark)
     {
         // A compaction keeps the tombstones of its own revision, with the names of their keys.
-        long revision = asked > 0 ? Math.Max(asked, state.CompactRevision) : mark;
+        long revision = asked > 0 ? Math.Max(asked, state.ClusterCompactRevision) : mark;
+        if (revision < mark && revision < state.CompactRevision && state.CompactRevision > state.ClusterCompactRevision)
+        {
+            throw new LoomException(
+                LoomErrorCode.Compacted,
+                $"This observer has dropped revision {revision} to save memory. Nothing was erased. Erase through a member."
+            );
+        }
+
         while (revision < mark && Deletes(state.Records, revision))
         {
             revision++;

@@ -11,14 +11,15 @@ namespace Loom.Store.Maintenance;
 
 /// <summary>
 /// Drops the oldest history before a write fails because of the quota, or this process runs out of memory (rule S10).
-/// <see cref="HistoryBudget"/> computes how much. It proposes an ordinary compaction, so members with different limits
-/// still have the same state.
+/// <see cref="HistoryBudget"/> computes how much. A member proposes an ordinary compaction, so members with different
+/// limits still have the same state.
 /// </summary>
 /// <param name="machine">The state machine of this replica.</param>
 /// <param name="settings">Gives the current quota.</param>
 /// <param name="propose">Proposes a command to the cluster.</param>
 /// <param name="catchUp">Waits until this member has all that is committed.</param>
 /// <param name="date">Returns the cluster's agreed date in milliseconds since 1970, or 0 if it is not known.</param>
+/// <param name="revisionOfAge">Returns the newest revision that is this many milliseconds old, or 0.</param>
 /// <param name="log">Gets a warning when history is dropped, at most once an hour.</param>
 internal sealed class HistoryRoom(
     LoomStateMachine machine,
@@ -26,6 +27,7 @@ internal sealed class HistoryRoom(
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
     Func<CancellationToken, ValueTask> catchUp,
     Func<long> date,
+    Func<long, long> revisionOfAge,
     ILogger log
 )
 {
@@ -74,6 +76,12 @@ internal sealed class HistoryRoom(
     /// </summary>
     private const double QuotaOvershoot = 0.0625;
 
+    /// <summary>
+    /// The share of the process's memory that history may take however full the heap is. Transactions and watches need the
+    /// last moments, and dropping those would free next to nothing.
+    /// </summary>
+    private const double LeastShareOfMemory = 0.02;
+
     private const long UndoMilliseconds = 60 * 60_000;
 
     /// <summary>
@@ -83,6 +91,8 @@ internal sealed class HistoryRoom(
     private const int VersionBytes = 60;
 
     private readonly Lock gate = new();
+    private readonly WeakReference<StateGeneration> measured = new(machine.Current);
+    private readonly HeapRoom heap = new();
     private Task dropping = Task.CompletedTask;
     private long mostVersions = 1;
     private long loggedAt;
@@ -137,10 +147,7 @@ internal sealed class HistoryRoom(
             }
 
             long affordable = Math.Max(WorkBudget.MinBytes, (long)(WriteShareOfMemory * MemoryBytes));
-            return new(
-                Math.Min(settings.WriteBudgetBytes, affordable),
-                state.StateBytes + state.AddedEntryBytes + Math.Max(0, room)
-            );
+            return new(Math.Min(settings.WriteBudgetBytes, affordable), state.WrittenBytes + Math.Max(0, room));
         }
     }
 
@@ -175,16 +182,30 @@ internal sealed class HistoryRoom(
     }
 
     /// <summary>Starts a compaction if the memory or the quota needs one. Call it from one thread.</summary>
-    /// <param name="raft">The status of this replica. Each member compacts for its own memory. An observer does not,
-    /// because it must not cost the cluster its history.</param>
+    /// <param name="raft">The status of this replica. Each member compacts for its own memory. An observer drops
+    /// only its own copy, because it must not cost the cluster its history.</param>
     /// <param name="leads">Whether this member leads. Only the leader compacts before the quota is reached.</param>
     /// <param name="stop">Cancels the work.</param>
     public void Tick(RaftNodeStatus raft, bool leads, CancellationToken stop)
     {
         StateGeneration state = machine.Current;
+        if (!measured.TryGetTarget(out StateGeneration? before) || before != state)
+        {
+            // A snapshot has brought a new index, whose arrays have never held more than it has now.
+            measured.SetTarget(state);
+            mostVersions = 1;
+        }
+
         mostVersions = Math.Max(mostVersions, state.Versions);
         LacksMemory = state.Index.LiveKeys * BytesOfVersion > RoomForIndex(LargestShareOfMemory);
-        if (!raft.IsObserver && RevisionForMemory() > 0)
+        heap.Measure(state.Index.SlabBytes + (mostVersions * VersionBytes));
+        long forMemory = RevisionForMemory();
+        if (forMemory > 0 && raft.IsObserver)
+        {
+            machine.DropHistory(forMemory);
+            Warn("the memory of this observer (the members keep theirs)");
+        }
+        else if (forMemory > 0)
         {
             _ = Begin(RevisionForMemory, "the memory of this member", stop);
         }
@@ -213,10 +234,18 @@ internal sealed class HistoryRoom(
     /// <summary>Returns how many bytes the leases and their copies of keys leave of a share of the memory.</summary>
     private long RoomForIndex(double share) => Math.Max(0, (long)(share * MemoryBytes) - machine.Current.LeaseBytes);
 
+    /// <summary>Returns how many versions fit into a share of the memory, and into what the rest of the heap leaves.</summary>
+    private long MaxVersions(double share)
+    {
+        double least = (machine.Current.Index.LiveKeys * BytesOfVersion) + (LeastShareOfMemory * MemoryBytes);
+        double left = Math.Max(least, heap.IndexBytes * share / LargestShareOfMemory);
+        return (long)(Math.Min(RoomForIndex(share), left) / BytesOfVersion);
+    }
+
     private long RevisionForExcess()
     {
         long wanted = RevisionThatDrops(Budget.ExcessBytes, 0);
-        long old = wanted == 0 ? 0 : machine.ReadTimes(times => times.RevisionAt(date() - LastResortMilliseconds));
+        long old = wanted == 0 ? 0 : revisionOfAge(LastResortMilliseconds);
 
         // Drop a whole step or nothing. A smaller one would be followed by another compaction at each check.
         return old >= wanted ? wanted : 0;
@@ -238,12 +267,12 @@ internal sealed class HistoryRoom(
 
         // A large delete doubles the number of versions. The history that can revert it must stay until the memory is
         // really short.
-        long old = wanted == 0 ? 0 : machine.ReadTimes(times => times.RevisionAt(date() - UndoMilliseconds));
+        long old = wanted == 0 ? 0 : revisionOfAge(UndoMilliseconds);
         return old >= wanted ? wanted : RevisionToFit(LargestShareOfMemory);
 
         long RevisionToFit(double share)
         {
-            long maxVersions = (long)(RoomForIndex(share) / BytesOfVersion);
+            long maxVersions = MaxVersions(share);
             return RevisionThatDrops(
                 0,
                 HistoryBudget.ExcessVersions(state.Versions, state.HistoryVersions, maxVersions)

@@ -109,7 +109,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         this.log = log;
         settings = new LiveSettings(node, options, log);
         space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
-        history = new HistoryRoom(machine, settings, propose, CatchUpAsync, date, log);
+        history = new HistoryRoom(machine, settings, propose, CatchUpAsync, date, RevisionOfAge, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
         eviction = new LeaseEviction(node, machine.Heartbeats, propose, log);
         leaseWarning = new LeaseWarning(log);
@@ -326,9 +326,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         if (compaction.Tick(now, kept, state.Revision, state.CompactRevision, RevisionOfAge) is > 0 and long revision)
         {
             // Subscriptions hold back the history that they still need. HistoryRoom ignores them, so a subscription
-            // cannot make a write fail.
+            // cannot make a write fail. Their lag goes by dates, so a hold ends only if cluster time agrees.
             long allowed = subscriptions()
-                .Where(one => one.HoldsHistory)
+                .Where(one => one.HoldsHistory || RevisionOfAge((long)one.MaxLag.TotalMilliseconds) <= one.Revision)
                 .Select(one => one.Revision)
                 .Append(revision)
                 .Min();
@@ -336,8 +336,11 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
     }
 
-    private long RevisionOfAge(long milliseconds) =>
-        machine.ReadTimes(times => times.RevisionAt(date() - milliseconds));
+    private long RevisionOfAge(long milliseconds)
+    {
+        long then = (node.Status.LogTime / 1_000_000) - milliseconds;
+        return machine.ReadTimes(times => times.RevisionAtClusterTime(then));
+    }
 
     private void FollowSettings(MemberId self)
     {

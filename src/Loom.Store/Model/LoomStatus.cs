@@ -128,6 +128,9 @@ public sealed record LoomStatus
     /// </summary>
     public Revision CompactRevision { get; init; } = new(-1);
 
+    /// <summary>The first whole second that this replica's history reaches, or null if it has no dated write.</summary>
+    internal DateTimeOffset? HistorySince { get; init; }
+
     /// <summary>
     /// A number that grows each time the data is restored into a new cluster. Do not compare revisions of different
     /// epochs, because the same number can stand for different writes.

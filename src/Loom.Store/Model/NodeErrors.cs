@@ -135,6 +135,12 @@ internal static class NodeErrors
             "The write was committed, but its response needs too much work. Read old revisions in a request that writes nothing."
         );
 
+    public static OutcomeUnknownException ResponseDropped() =>
+        new(
+            LoomErrorCode.Compacted,
+            "The write was committed, but its response needs an old revision that this observer has dropped to save memory. Read that revision from a member."
+        );
+
     public static LoomException NoRoomForEntries(long bytes) =>
         new(
             LoomErrorCode.NoSpace,

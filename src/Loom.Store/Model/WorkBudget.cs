@@ -10,9 +10,9 @@ namespace Loom.Store.Model;
 /// budget. A replica sends only one of those at a time.
 /// </remarks>
 /// <param name="Bytes">The max work, as <c>WorkMeter</c> counts it.</param>
-/// <param name="MaxStateBytes">The size beyond which the command's index entries must not grow the state, as
+/// <param name="MaxStateBytes">The limit for the command's index entries together with all that was ever written, as
 /// <see cref="StateBytes"/> counts it. Only apply knows those entries, so the proposer cannot check them against the
-/// quota and its memory.</param>
+/// quota and its memory. Compactions do not count, because an observer may hold less history than the members.</param>
 internal readonly record struct WorkBudget(long Bytes, long MaxStateBytes = long.MaxValue)
 {
     /// <summary>The full budget, unless the cluster's setting <c>write-budget</c> says otherwise.</summary>

@@ -498,6 +498,14 @@ internal sealed partial class StoreReplica
     /// </summary>
     private long AgreedDate() => StoreTime.IsAgreed(Time) ? Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
 
+    /// <summary>Calls a function with the dates of the revisions, corrected by the present date (rule T7).</summary>
+    public T ReadDates<T>(Func<State.RevisionTimes, T> read)
+    {
+        long date = AgreedDate();
+        long clusterTime = LogTime / 1_000_000;
+        return Machine.ReadTimes(times => read(times.AsOf(date, clusterTime)));
+    }
+
     /// <summary>
     /// Encodes a command and hands it to Raft. If possible, the write shares a log entry with other writes that are
     /// waiting (rule P7).

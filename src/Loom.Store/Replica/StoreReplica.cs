@@ -197,6 +197,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             {
                 Revision = new Revision(state.Revision),
                 CompactRevision = new Revision(state.CompactRevision),
+                HistorySince = state.OldestDate is > 0 and long date
+                    ? DateTimeOffset.FromUnixTimeSeconds((date + 999) / 1000)
+                    : null,
                 Epoch = state.Epoch,
                 Alarms = state.Alarms.All,
                 IsPausedAfterRestore = state.Alarms.Has(Alarm.RestorePause),

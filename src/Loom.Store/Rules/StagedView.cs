@@ -34,7 +34,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     /// <summary>Reads the ranges and the previous values that the entry returns to its caller.</summary>
     public WriteResponses Responses => field ??= new(this);
 
-    /// <summary>The size of the state before the entry, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
+    /// <summary>All that was written before the entry, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
     public long StateBytes { get; set; }
 
     /// <summary>The entry's puts that name indexes, in their order.</summary>
@@ -51,6 +51,9 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     public long Revision => Batch.Revision;
 
     public long CompactRevision { get; private set; } = -1;
+
+    /// <summary>The revision below which this replica has dropped history by itself. It must decide no outcome.</summary>
+    public long DroppedRevision { get; set; } = -1;
 
     /// <summary>The alarms that are active before the entry.</summary>
     public AlarmTable Alarms { get; private set; } = AlarmTable.Empty;

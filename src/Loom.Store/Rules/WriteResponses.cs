@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -48,10 +49,12 @@ internal sealed class WriteResponses(StagedView state)
         Range(new RangeQuery(range), wantsResult)?.KeyValues ?? [];
 
     private RangeResult ReadHistory(RangeQuery query) =>
-        RangeRule.Run(query, state.History().Within(Meter)) with
-        {
-            Revision = new Revision(state.Revision),
-        };
+        query.Revision.Number < state.DroppedRevision
+            ? throw NodeErrors.ResponseDropped()
+            : RangeRule.Run(query, state.History().Within(Meter)) with
+            {
+                Revision = new Revision(state.Revision),
+            };
 
     /// <summary>The staged state, in which each record reads as an empty pair.</summary>
     private readonly struct WithoutRecords(StagedView view) : IReadState

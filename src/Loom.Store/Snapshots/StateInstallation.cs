@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 
@@ -11,7 +12,11 @@ internal sealed record InstalledState(
     IRecordStore Records,
     StateContent Content,
     LeaseTable Leases
-);
+)
+{
+    /// <summary>Whether old versions were left out, so that only the newest revision may be read.</summary>
+    public bool LacksHistory { get; init; }
+}
 
 /// <summary>
 /// Receives a snapshot and builds its state, while the current state stays in use (rule S3). The records go into a
@@ -25,18 +30,29 @@ internal sealed class StateInstallation : IStateInstallation
     private readonly Action close;
     private readonly StateIntake intake;
     private readonly IndexRebuild rebuild;
+    private readonly bool skipsHistory;
     private InstalledState? completed;
     private bool failed;
     private bool disposed;
 
-    public StateInstallation(StatePosition at, StateHeader header, IRecordInstallation records, Action close)
+    public StateInstallation(
+        StatePosition at,
+        StateHeader header,
+        IRecordInstallation records,
+        bool skipsHistory,
+        Action close
+    )
     {
         At = at;
         this.header = header;
         this.records = records;
         this.close = close;
         intake = new StateIntake(header, Add);
-        rebuild = new IndexRebuild(header) { HasWholeRecords = true };
+        this.skipsHistory = skipsHistory;
+        rebuild = new IndexRebuild(skipsHistory ? header with { Content = default } : header)
+        {
+            HasWholeRecords = true,
+        };
     }
 
     public StatePosition At { get; }
@@ -103,8 +119,12 @@ internal sealed class StateInstallation : IStateInstallation
             throw StateIntake.NotNamed($"its live keys come to {rebuild.Content.Live}, and it says {intake.Live}");
         }
 
-        records.Complete(new StoredState(At, header.Encode()));
-        completed = new(header, rebuild.Index, records.Records, rebuild.Content.Complete(), rebuild.Leases);
+        StateHeader held = header with { Content = rebuild.Expected };
+        records.Complete(new StoredState(At, held.Encode()));
+        completed = new(held, rebuild.Index, records.Records, rebuild.Content.Complete(), rebuild.Leases)
+        {
+            LacksHistory = skipsHistory,
+        };
     }
 
     /// <summary>
@@ -136,10 +156,33 @@ internal sealed class StateInstallation : IStateInstallation
 
     private void Add(in StateRecord record, RecordMark mark)
     {
-        rebuild.Add(record.At, RecordCodec.ReadHeader(record.At, record.Bytes.Span), mark);
+        RecordHeader fields = RecordCodec.ReadHeader(record.At, record.Bytes.Span);
+        if (skipsHistory)
+        {
+            if (!IsNeeded(record, fields))
+            {
+                return;
+            }
+
+            // The intake still verifies all records against the header, the skipped ones too.
+            rebuild.Expected = rebuild.Expected.With(mark);
+        }
+
+        rebuild.Add(record.At, fields, mark);
         ReadOnlyMemory<byte> best = RecordStub.Is(record.Bytes.Span) ? OwnCopy(record) ?? record.Bytes : record.Bytes;
         records.Records.Append(record.At, best.Span);
     }
+
+    /// <summary>
+    /// Returns whether a state without history needs a record. The old versions of an indexed map must be loaded too,
+    /// because they show when each index entry was added, and that decides the outcome of conditions (rule X6).
+    /// </summary>
+    private bool IsNeeded(in StateRecord record, in RecordHeader fields) =>
+        (record.IsNewest && (!fields.IsTombstone || record.At.Main == header.State.Revision))
+        || (
+            MapKeys.PartOf(fields.Key, out int nameLength) != MapPart.None
+            && header.State.Catalog.Of(fields.Key[..nameLength].ToArray()).Length > 0
+        );
 
     private ReadOnlyMemory<byte>? OwnCopy(in StateRecord stub)
     {

@@ -26,7 +26,6 @@ internal sealed partial class IndexRebuild : IRecordRebuild
 
     private readonly long revision;
     private readonly long compactRevision;
-    private readonly ContentSums named;
     private readonly AllLeases leases;
     private readonly Dictionary<int, long> leaseOfKey = [];
     private readonly CompactedDeletes deletes;
@@ -47,7 +46,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
     {
         revision = header.State.Revision;
         compactRevision = header.State.CompactRevision;
-        named = header.Content;
+        Expected = header.Content;
         leases = header.State.Leases;
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
@@ -55,7 +54,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         entries = new(loader.Secondary.Installed);
 
         // Size the lists in advance, because one that grows by doubling takes up to three times the memory.
-        int historyVersions = (int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24);
+        int historyVersions = (int)Math.Clamp(Expected.Records - header.LiveKeys, 0, 1 << 24);
         older = new(historyVersions);
         Content = new(historyVersions);
     }
@@ -63,7 +62,10 @@ internal sealed partial class IndexRebuild : IRecordRebuild
     /// <summary>True if large records arrive whole, as in a snapshot, and not in pieces.</summary>
     public bool HasWholeRecords { get; init; }
 
-    public long ExpectedRecords => named.Records;
+    /// <summary>The sums to which the records must add up.</summary>
+    public ContentSums Expected { get; set; }
+
+    public long ExpectedRecords => Expected.Records;
 
     /// <summary>The rebuilt key index, which is available after <see cref="Finish"/>.</summary>
     public KeyIndex Index { get; private set; } = null!;
@@ -178,10 +180,9 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         older.TrimExcess();
         Index = loader.Complete();
         ReleaseOlderTails();
-        ContentSums expected = named;
-        if (Content.Sums != expected)
+        if (Content.Sums != Expected)
         {
-            throw Damaged(Difference(Content.Sums, expected));
+            throw Damaged(Difference(Content.Sums, Expected));
         }
 
         try

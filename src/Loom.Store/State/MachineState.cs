@@ -11,12 +11,12 @@ namespace Loom.Store.State;
 /// <para>What a later version adds goes here, with the next format. The encoding is little-endian, and equal states
 /// have equal bytes:</para>
 /// <code>
-///  0 u8 format = 10 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
+///  0 u8 format = 12 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
 /// 25 u32 length of the alarms | 29 u32 length of the leases | 33 u32 number of times | 37 i64 erase revision
 /// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases)
-///    i64 added entry bytes | the indexes and shapes (CatalogCodec) | the users (AuthStateCodec)
+///    i64 written bytes | the indexes and shapes (CatalogCodec) | the users (AuthStateCodec)
 /// </code>
-/// <para>Format 11 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
+/// <para>Format 13 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
 /// here, because the checkpoint's file or the snapshot's manifest that holds these bytes is verified as a whole before
 /// they are read.</para>
 /// </remarks>
@@ -37,10 +37,10 @@ internal sealed record MachineState(
 )
 {
     private const string Part = "The store's state";
-    private const byte FormatWithImport = 11;
-    private const byte Format = 10;
+    private const byte FormatWithImport = 13;
+    private const byte Format = 12;
     private const int HeaderBytes = 45;
-    private const int TimeBytes = 16;
+    private const int TimeBytes = 24;
 
     /// <summary>The state of a store to which nothing was written. As in etcd, it has revision 1.</summary>
     public static MachineState Initial { get; } = new(1, -1, AlarmTable.Empty, AllLeases.Empty, AuthState.Initial);
@@ -61,10 +61,10 @@ internal sealed record MachineState(
     public Catalog Catalog { get; init; } = Catalog.Empty;
 
     /// <summary>
-    /// The size of all index entries that were ever added. By its growth, apply knows how much of a proposer's free memory
-    /// other commands have taken meanwhile (<see cref="Model.WorkBudget.MaxStateBytes"/>).
+    /// The size of all records and index entries that were ever added. By its growth, apply knows how much of a
+    /// proposer's room other commands have taken meanwhile (<see cref="Model.WorkBudget.MaxStateBytes"/>).
     /// </summary>
-    public long AddedEntryBytes { get; init; }
+    public long WrittenBytes { get; init; }
 
     public byte[] Encode()
     {
@@ -92,7 +92,7 @@ internal sealed record MachineState(
         RevisionTimes.Encode(Times, writer);
         Alarms.Encode(writer);
         Leases.Encode(writer);
-        writer.Int64(AddedEntryBytes);
+        writer.Int64(WrittenBytes);
         CatalogCodec.Write(writer, Catalog.All, Catalog.Shapes.All);
         writer.Bytes(Auth.Encode());
         Import?.Encode(writer);
@@ -133,7 +133,7 @@ internal sealed record MachineState(
             ?? throw Damaged("the times of its revisions");
         ReadOnlySpan<byte> alarms = reader.Take(alarmBytes);
         ReadOnlySpan<byte> leases = reader.Take(leaseBytes);
-        long addedEntryBytes = reader.Int64();
+        long writtenBytes = reader.Int64();
         Catalog catalog = CatalogCodec.Read(ref reader);
         ReadOnlySpan<byte> auth = reader.Take(reader.Remaining - (format == Format ? 0 : ImportState.EncodedBytes));
         return new MachineState(
@@ -147,7 +147,7 @@ internal sealed record MachineState(
         {
             Times = times,
             Catalog = catalog,
-            AddedEntryBytes = addedEntryBytes,
+            WrittenBytes = writtenBytes,
             EraseRevision = erased,
             Import = format == Format ? null : ImportState.Read(ref reader),
         };

@@ -32,7 +32,22 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
 
     public long Revision => Volatile.Read(ref publishedRevision);
 
+    /// <summary>The revision below which this replica has no history.</summary>
     public long CompactRevision => Volatile.Read(ref publishedCompact);
+
+    /// <summary>The revision of the cluster's last compaction. An observer may have dropped more (rule S10).</summary>
+    public long ClusterCompactRevision
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = state.CompactRevision;
+
+    /// <summary>The date back to which the history reaches, in milliseconds since 1970, or 0 if it has no date.</summary>
+    public long OldestDate
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>
     /// The number that grows each time the data is restored into a new cluster. It never changes for this object.
@@ -106,12 +121,12 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// <summary>The size of all versions, as <see cref="WorkBudget.StateBytes"/> counts it.</summary>
     public long StateBytes => WorkBudget.StateBytes(Versions, Volatile.Read(ref bytesHeld));
 
-    /// <inheritdoc cref="MachineState.AddedEntryBytes"/>
-    public long AddedEntryBytes
+    /// <inheritdoc cref="MachineState.WrittenBytes"/>
+    public long WrittenBytes
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
-    } = state.AddedEntryBytes;
+    } = state.WrittenBytes;
 
     /// <summary>How many of the <see cref="Versions"/> are history.</summary>
     public long HistoryVersions => Volatile.Read(ref historyVersions);

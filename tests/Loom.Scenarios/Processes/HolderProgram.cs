@@ -23,6 +23,12 @@ internal static class HolderProgram
             return await ApplicationProgram.RunAsync(settings);
         }
 
+        if (arguments is [HistoryMemoryTests.Role, string data])
+        {
+            await HistoryMemoryTests.RunApplicationAsync(data);
+            return 0;
+        }
+
         if (arguments is not ["holder", string name, string directory, string members, string seconds, string fenced])
         {
             await Console.Error.WriteLineAsync("This is a test program: dotnet test tests/Loom.Scenarios.");

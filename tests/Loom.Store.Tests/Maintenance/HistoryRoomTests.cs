@@ -72,6 +72,26 @@ internal sealed class HistoryRoomTests
         Assert.That(store.Status.SizeInUseBytes, Is.InRange(600_000, 750_000));
     }
 
+    [Test]
+    public async Task A_date_that_is_wrong_for_four_seconds_costs_no_history([Values(2, -2)] int days)
+    {
+        LookedAtTime time = new();
+        await using LoomStore store = Open(1_000_000, time);
+        await store.PutAsync(Key, Note);
+        Revision good = await store.PutAsync(Key, Key);
+        await PassAsync(time, TimeSpan.FromSeconds(2), () => false);
+
+        time.Error = TimeSpan.FromDays(days);
+        await store.DeleteAsync(KeyRange.All);
+        await PassAsync(time, TimeSpan.FromSeconds(4), () => false);
+        time.Error = TimeSpan.Zero;
+        await PassAsync(time, TimeSpan.FromSeconds(2), () => false);
+
+        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(-1));
+        Assert.That(await store.RevisionAtAsync(time.Start.AddSeconds(1)), Is.EqualTo(good));
+        Assert.That(await store.TimeOfAsync(good.Next), Is.EqualTo(time.Start.AddSeconds(2)));
+    }
+
     [TestCase(900, 800, 0)]
     [TestCase(1050, 800, 150)]
     [TestCase(2000, 300, 300)]
@@ -141,7 +161,7 @@ internal sealed class HistoryRoomTests
     private static LoomStore Open(long quota, LookedAtTime time, out ImmediateNode node, ILoggerFactory? log = null)
     {
         LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
-        node = new ImmediateNode(machine);
+        node = new ImmediateNode(machine) { Elapsed = () => time.Elapsed };
         return new LoomStore(
             new StoreReplica(node, machine, new LoomOptions { QuotaBytes = quota, LoggerFactory = log }, time: time)
         );
@@ -165,10 +185,17 @@ internal sealed class HistoryRoomTests
 
         public long Looks => Volatile.Read(ref looks);
 
+        /// <summary>By how much the date is wrong.</summary>
+        public TimeSpan Error { get; set; }
+
+        public TimeSpan Elapsed => base.GetUtcNow() - Start;
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Error;
+
         public override long GetTimestamp()
         {
             Interlocked.Increment(ref looks);
-            return base.GetTimestamp();
+            return base.GetUtcNow().Ticks;
         }
     }
 }

@@ -124,7 +124,7 @@ internal sealed class QuotaTests
     public async Task History_is_compacted_by_itself()
     {
         LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
-        ImmediateNode node = new(machine);
+        ImmediateNode node = new(machine) { Elapsed = () => TimeSpan.FromMilliseconds(Environment.TickCount64) };
         await using LoomStore store = new(
             new StoreReplica(node, machine, new LoomOptions { AutoCompactionPeriod = TimeSpan.FromSeconds(1) })
         );

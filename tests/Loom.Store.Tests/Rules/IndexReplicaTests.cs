@@ -104,7 +104,7 @@ internal sealed class IndexReplicaTests
         return (result.Outcome, result.Hash, replica.Machine.LastWork);
     }
 
-    private static Command Draw(Random random, ReadView state)
+    internal static Command Draw(Random random, ReadView state)
     {
         IndexDefinition index = Definitions[random.Next(Definitions.Length)];
         IndexOperation build = IndexOperation.Of(IndexAction.Build, Map, index.Id);

@@ -71,7 +71,7 @@ internal sealed class AlarmTableTests
             5
         )
         {
-            Times = [new RevisionTime(12, 1000)],
+            Times = [new RevisionTime(12, 1000, 9)],
             EraseRevision = 5,
         };
         MachineState decoded = MachineState.Decode(state.Encode());
@@ -95,7 +95,7 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(state.Encode()),
             Is.EqualTo(
-                "0A"
+                "0C"
                     + "0C00000000000000"
                     + "0700000000000000"
                     + "0500000000000000"
@@ -105,6 +105,7 @@ internal sealed class AlarmTableTests
                     + "0500000000000000"
                     + "0C00000000000000"
                     + "E803000000000000"
+                    + "0900000000000000"
                     + Alarms
                     + Leases
                     + NoCatalog
@@ -114,7 +115,7 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(MachineState.Initial.Encode()),
             Is.EqualTo(
-                "0A"
+                "0C"
                     + "0100000000000000"
                     + "FFFFFFFFFFFFFFFF"
                     + "0000000000000000"
@@ -140,7 +141,7 @@ internal sealed class AlarmTableTests
         AllLeases leases = new([new Lease(4, 60, 9, "b"), new Lease(5, 60, 9, "a")]);
         MachineState state = MachineState.Initial with { Leases = leases, Import = new ImportState(1, 2, 3) };
         const string Header =
-            "0B"
+            "0D"
             + "0100000000000000"
             + "FFFFFFFFFFFFFFFF"
             + "0000000000000000"
@@ -187,12 +188,12 @@ internal sealed class AlarmTableTests
 
         Assert.That(() => MachineState.Decode([.. good, 0]), Throws.TypeOf<RaftException>());
         Assert.That(
-            () => MachineState.Decode([12, .. good[1..]]),
+            () => MachineState.Decode([14, .. good[1..]]),
             Throws
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("format 12")
+                .And.Message.Contains("format 14")
         );
         Assert.That(
             () =>

@@ -82,7 +82,7 @@ internal sealed class RevisionTimesTests
             date += dates.Count < 300_000 ? random.Next(200_000) : random.Next(100)
         )
         {
-            times.Add(dates.Count, date);
+            times.Add(dates.Count, date, date - Start);
             dates.Add(date);
         }
 
@@ -105,8 +105,8 @@ internal sealed class RevisionTimesTests
     {
         RevisionTimes times = new([]);
 
-        times.Add(2, Start + 500);
-        times.Add(3, Start);
+        times.Add(2, Start + 500, 0);
+        times.Add(3, Start, 0);
 
         Assert.That((times.RevisionAt(Start + 499), times.DateOf(3)), Is.EqualTo((0L, (long?)Start + 500)));
     }
@@ -116,10 +116,48 @@ internal sealed class RevisionTimesTests
     {
         RevisionTimes times = new([]);
 
-        times.Add(2, Start);
-        times.Add(3, Start + (365 * 86_400_000L));
-        times.Add(4, Start + 5000);
+        times.Add(2, Start, 0);
+        times.Add(3, Start + (365 * 86_400_000L), 0);
+        times.Add(4, Start + 5000, 0);
 
         Assert.That((times.RevisionAt(Start + 4999), times.DateOf(3)), Is.EqualTo((2L, (long?)Start + 5000)));
+    }
+
+    /// <summary>One write a second, of which four have a wrong date. The last write comes long after.</summary>
+    [Test]
+    public void Wrong_dates_change_no_age_and_no_label(
+        [Values(-48, 48, -0.1, 0.1)] double hours,
+        [Values(1, 10)] int first
+    )
+    {
+        RevisionTimes times = new([]);
+        for (int second = 0; second < 20; second++)
+        {
+            long error = second >= first && second < first + 4 ? (long)(hours * 3_600_000) : 0;
+            times.Add(second + 2, Start + (second * 1000) + error, second * 1000);
+        }
+
+        times.Add(22, Start + 500_000_000, 500_000_000);
+
+        foreach (RevisionTimes table in (RevisionTimes[])[times, new(times.ToArray())])
+        {
+            IEnumerable<long> moments = Enumerable.Range(0, 20).Select(second => second * 1000L);
+            Assert.That(moments.Select(at => table.RevisionAt(Start + at)), Is.EqualTo(Enumerable.Range(2, 20)));
+            Assert.That(moments.Select(table.RevisionAtClusterTime), Is.EqualTo(Enumerable.Range(2, 20)));
+        }
+    }
+
+    [Test]
+    public void Dates_that_jump_about_leave_the_table_bounded_and_its_labels_in_order()
+    {
+        Random random = new(7);
+        RevisionTimes times = new([]);
+        for (int revision = 2; revision < 40_000; revision++)
+        {
+            times.Add(revision, Start + (revision * 10_000L) + random.Next(1_000_000), revision);
+        }
+
+        Assert.That(times.ToArray(), Has.Length.AtMost(RevisionTimes.MaxMarks));
+        Assert.That(times.ToArray().Select(mark => times.DateOf(mark.Revision)!.Value), Is.Ordered);
     }
 }

@@ -31,7 +31,14 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
             QuotaBytes = Quota,
             WatchProgressInterval = TimeSpan.FromMilliseconds(100),
         };
-        store = new LoomStore(new StoreReplica(new ImmediateNode(machine), machine, options, time: time));
+        store = new LoomStore(
+            new StoreReplica(
+                new ImmediateNode(machine) { Elapsed = () => time.GetUtcNow() - time.Start },
+                machine,
+                options,
+                time: time
+            )
+        );
         map = store.Map<int, int>("m");
     }
 

@@ -23,6 +23,8 @@ internal sealed class ClusterTests : BrowserTest
         );
         await Tab.GotoAsync(fleet.Url("east1"));
         await Expect(View.Locator("h1")).ToHaveTextAsync("You can lose any one datacenter.");
+        await Expect(View.Locator(".origin"))
+            .ToContainTextAsync($"Cluster {fleet.Store("east1").Status.Raft.ClusterId:x}. History");
         await Expect(View.Locator(".map .link:not(.bad)")).ToHaveCountAsync(3);
         await Expect(View.Locator(".map .leads")).ToHaveCountAsync(1);
         await Expect(Group("Events")).ToBeVisibleAsync();

@@ -1,6 +1,6 @@
 // The first view: is it well, what can be lost, who leads, how busy, how slow, how full, and what happened.
 import { h, card, badge, note, table, route } from "./dom.js";
-import { count, rate, percent, millis, size, plural, clock } from "./format.js";
+import { count, rate, percent, millis, size, plural, clock, moment } from "./format.js";
 import { cluster, otherPages, readsOf } from "./cluster.js";
 import { call } from "./api.js";
 import { map } from "./map.js";
@@ -63,6 +63,7 @@ function verdict({ verdict: { tone, headline, details }, findings, leader, obser
       "div",
       h("h1", headline),
       details ? h("p", details) : null,
+      origin(cluster.now),
       observer ? h("p", "Only the page of a member shows the health of the members.", otherPages()) : null,
       !observer && !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
       tone !== "good" && autopilot && !activity.is_autopilot_idle ? h("p", `Autopilot: ${autopilot}`) : null,
@@ -74,6 +75,14 @@ function verdict({ verdict: { tone, headline, details }, findings, leader, obser
       ),
     ),
   );
+}
+
+/** Which cluster this is, and how far back one can go. */
+function origin({ cluster: id, historySince, compacted }) {
+  const reach = historySince
+    ? `History reaches back to ${moment(historySince)} (revision ${count(Math.max(1, compacted))}).`
+    : "History has no write yet.";
+  return id && h("p.origin", `Cluster ${id}. ${reach}`);
 }
 
 function tiles({ members, leader, term, load, size: used, quota, keys, revision, datacenters, observer }) {

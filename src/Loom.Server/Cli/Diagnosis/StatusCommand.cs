@@ -52,6 +52,7 @@ internal static class StatusCommand
             session.Data.Line(
                 $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
             );
+            session.Data.Line(ReachLine(newest));
         }
 
         session.Data.Table(
@@ -132,6 +133,12 @@ internal static class StatusCommand
         );
     }
 
+    /// <summary>Says how far back one can go, with a time that <c>loom revert</c> takes as it is printed.</summary>
+    private static string ReachLine(MemberReport newest) =>
+        newest.HistorySince is { } since
+            ? $"history reaches back to {since.UtcDateTime:s}Z (revision {Math.Max(1, newest.CompactRevision)})"
+            : "history has no write yet";
+
     private static string? FailoverLine(StatusSurvey survey) =>
         survey.Leader is { } leader && survey.Rows.FirstOrDefault(r => r.Member.Id == leader.SuccessorId) is { } next
             ? string.Create(
@@ -177,6 +184,7 @@ internal static class StatusCommand
             summary.CanLoseDatacenter,
             newest.SizeInUseBytes,
             newest.QuotaBytes,
+            newest.HistorySince,
             survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max(),
             newest.ReadLeaseMilliseconds,
             survey.Responses.Sum(own => own.Observers),

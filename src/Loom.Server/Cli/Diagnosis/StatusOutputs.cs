@@ -19,6 +19,7 @@ internal sealed record StatusOutput(
     bool CanLoseDatacenter,
     long SizeInUseBytes,
     long QuotaBytes,
+    DateTimeOffset? HistorySince,
     long FeatureLevel,
     long ReadLeaseMilliseconds,
     int Observers,
