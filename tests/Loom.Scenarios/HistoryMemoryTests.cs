@@ -53,8 +53,14 @@ internal sealed class HistoryMemoryTests
 
         member.Start("env", $"DOTNET_GCHeapHardLimit={384 << 20:x}", "dotnet", program, Role, member.DataDirectory);
 
+        while (member.IsRunning)
+        {
+            string progress = member.Tail(1);
+            await Wait.UntilAsync(() => !member.IsRunning || member.Tail(1) != progress);
+        }
+
         Assert.That(await member.WaitForExitAsync(), Is.Zero, member.Tail());
-        await TestContext.Out.WriteLineAsync(member.Tail());
+        await TestContext.Out.WriteLineAsync(member.Tail(1));
     }
 
     [Test]
@@ -88,9 +94,9 @@ internal sealed class HistoryMemoryTests
         for (int done = 0; done < 1_500_000; done += KeysInStep)
         {
             await PutAndDeleteAsync(store, done);
+            await Console.Out.WriteLineAsync($"{done + KeysInStep} keys, {store.Status.VersionCount} versions");
         }
 
-        await Console.Out.WriteLineAsync($"{store.Status.VersionCount} versions are left");
         GC.KeepAlive(held);
     }
 

@@ -24,6 +24,11 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     // The number of keys that each batch trims, so that compaction advances under load without a task of its own.
     private const int TrimPerBatch = 256;
 
+    // A large batch trims more, or writes would add keys faster than trimming frees them (rule S10). Most of the keys
+    // that a step looks at have nothing to free yet.
+    private const int TrimPerVersion = 8;
+    private const int MaxTrimPerBatch = 1 << 18;
+
     // The applier's lock. The applier takes it for each batch, and compaction for each step. Reads of leases,
     // checkpoints, captures and the switch to another state take it too. No thread holds it for more than one of these,
     // and none of them takes longer when the state is larger.
@@ -241,6 +246,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     {
         using (writer.Enter())
         {
+            long versionsBefore = Current.Versions;
             for (int from = 0; from < entries.Length; from += CommandsAhead.Count)
             {
                 ApplySome(entries.Slice(from, Math.Min(CommandsAhead.Count, entries.Length - from)), results[from..]);
@@ -251,7 +257,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             Turns.Publish(entries[^1].ClusterTime);
             Tokens.Advance(entries[^1].ClusterTime);
             Trimming.Advance();
-            Trimming.Step(TrimPerBatch);
+            long added = Current.Versions - versionsBefore;
+            Trimming.Step((int)Math.Clamp(TrimPerVersion * added, TrimPerBatch, MaxTrimPerBatch));
         }
     }
 

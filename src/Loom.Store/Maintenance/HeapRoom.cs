@@ -14,6 +14,9 @@ internal sealed class HeapRoom
     /// <summary>A header does not tell keys from values, so up to this many bytes of each record count as its key.</summary>
     private const int AssumedKeyBytes = 512;
 
+    /// <summary>The share of the heap that may be live. The garbage collector needs the rest to work.</summary>
+    private const double UsableShare = 0.9;
+
     private long collection;
     private long lastOtherBytes;
     private long otherBytes;
@@ -22,7 +25,7 @@ internal sealed class HeapRoom
     /// The bytes that the key index may take with its history. That is half of what the rest leaves, because tables grow
     /// by doubling, and a start needs about twice the memory of the index. Any thread may read it.
     /// </summary>
-    public long IndexBytes => (HistoryRoom.MemoryBytes - Volatile.Read(ref otherBytes)) / 2;
+    public long IndexBytes => ((long)(UsableShare * HistoryRoom.MemoryBytes) - Volatile.Read(ref otherBytes)) / 2;
 
     /// <summary>Returns whether a snapshot with its history may not fit into the heap that is free now.</summary>
     public static bool IsTooLarge(StateHeader snapshot)

@@ -44,6 +44,10 @@ internal sealed class RecordReclaim
     private const int TurnRecords = 64;
     private const int TurnBytes = 128 << 10;
 
+    // Turns alternate with batches. Beside large batches a turn moves this many times what was written while the last
+    // turn waited, up to a page. Otherwise garbage, and its addresses in memory, would grow without bound.
+    private const int TurnPerWrittenByte = 4;
+
     // Moving records competes with writes for the disk. The higher rate applies above the garbage share Much, so that
     // garbage cannot grow without bound.
     private const int CalmBytesPerSecond = 48 << 20;
@@ -71,6 +75,7 @@ internal sealed class RecordReclaim
     private readonly RecordErasure erasure;
     private readonly List<Moving> moving = [];
     private IRecordOwner? owner;
+    private long leastTurnBytes;
     private long passEnd;
     private long passTrimmed = -1;
     private long tombstonesBelow = -1;
@@ -120,9 +125,15 @@ internal sealed class RecordReclaim
 
     /// <summary>Whether a checkpoint would allow deleting files, because some lie below the log's first
     /// address.</summary>
-    /// <remarks>An erase also needs a checkpoint before its pass, which reads only flushed pages.</remarks>
+    /// <remarks>A pass also needs one, because it reads only flushed pages. It must not wait for the regular checkpoint,
+    /// since each compacted record keeps its address in memory until then (rule S10).</remarks>
     public bool WantsCheckpoint =>
         device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin
+        || (
+            NextPage() > checkpoints.Durable.End
+            && Volatile.Read(ref owner) is { TrimmedRevision: > 0 } whose
+            && HasMuchGarbage(whose)
+        )
         || (IsErasing && checkpoints.Durable.End < Volatile.Read(ref passEnd));
 
     /// <inheritdoc cref="IRecordStore.TryErase"/>
@@ -336,7 +347,7 @@ internal sealed class RecordReclaim
             moving.Add(new(at, address, stored));
             moved += LoggedRecord.Length(stored.Length);
             turn += LoggedRecord.Length(stored.Length);
-            if (moving.Count == TurnRecords || turn >= TurnBytes)
+            if ((moving.Count >= TurnRecords || turn >= TurnBytes) && turn >= leastTurnBytes)
             {
                 AppendMoving(whose);
                 turn = 0;
@@ -369,20 +380,13 @@ internal sealed class RecordReclaim
     {
         while (moving.Count > 0 && !closed)
         {
+            long tail = store.Log.TailAddress;
             whose.BetweenBatches(() =>
             {
-                if (!reserve(TurnBytes + FasterRecordStore.MaxRecordBytes, FasterRecordStore.MaxRecordBytes))
-                {
-                    return;
-                }
-
-                // Skip a record that has moved meanwhile, such as a stub whose record was repaired.
-                foreach (Moving record in moving.Where(one => addresses.Find(one.Key) == one.Address))
-                {
-                    append(record.Key, record.Stored.Span);
-                }
-
-                moving.Clear();
+                // The limit falls slowly, because a turn often finds the lock free between two large batches.
+                long written = Garbage(whose) > Much ? store.Log.TailAddress - tail : 0;
+                leastTurnBytes = Math.Max(TurnPerWrittenByte * written, leastTurnBytes / 2);
+                AppendWhileSpace();
             });
             if (moving.Count > 0)
             {
@@ -391,6 +395,30 @@ internal sealed class RecordReclaim
                 Thread.Sleep(SpaceRetryMilliseconds);
             }
         }
+    }
+
+    private void AppendWhileSpace()
+    {
+        long reserved = 0;
+
+        // Skip a record that has moved meanwhile, such as a stub whose record was repaired.
+        foreach (Moving record in moving.Where(one => addresses.Find(one.Key) == one.Address))
+        {
+            if (reserved <= 0)
+            {
+                if (!reserve(TurnBytes + FasterRecordStore.MaxRecordBytes, FasterRecordStore.MaxRecordBytes))
+                {
+                    return;
+                }
+
+                reserved = TurnBytes;
+            }
+
+            append(record.Key, record.Stored.Span);
+            reserved -= LoggedRecord.Length(record.Stored.Length);
+        }
+
+        moving.Clear();
     }
 
     private bool IsNeeded(IRecordOwner whose, RecordKey at, ReadOnlySpan<byte> stored)

@@ -266,9 +266,11 @@ internal sealed class SpaceReclaimTests
 
         live.Compact(live.Machine.Revision);
         long begin = live.Records.BeginAddress;
-        live.Settle();
+        while (live.Machine.Trimming.Step(1000)) { }
+
         Thread.Sleep(200);
         Assert.That(live.Records.BeginAddress, Is.EqualTo(begin));
+        Assert.That(live.Machine.WantsCheckpoint, Is.True, "the garbage must not wait for the regular checkpoint");
         live.Checkpoint();
         Assert.That(() => live.Fault ?? (object)live.Records.BeginAddress, Is.GreaterThan(begin).After(60_000, 10));
     }
