@@ -15,8 +15,15 @@ internal static class Diagnosis
     /// Returns the findings about the health of members, links and space, the most severe first. The status and the
     /// dashboard show these. The doctor adds those about how the cluster is set up and used.
     /// </summary>
-    public static IReadOnlyList<Finding> OfHealth(ClusterView cluster) =>
-        Sorted([.. MemberRules.Of(cluster), .. LinkRules.Of(cluster), .. SpaceRules.Of(cluster)]);
+    /// <param name="cluster">The members and their reports.</param>
+    /// <param name="hasWork">Whether the store is known to have a queue or a subscription, which only root may see.</param>
+    public static IReadOnlyList<Finding> OfHealth(ClusterView cluster, bool hasWork = false) =>
+        Sorted([
+            .. MemberRules.Of(cluster),
+            .. LinkRules.Of(cluster),
+            .. SpaceRules.Of(cluster),
+            .. IdentityRules.Of(cluster, hasWork),
+        ]);
 
     private static IReadOnlyList<Finding> Sorted(IEnumerable<Finding> findings) =>
         [
@@ -31,7 +38,7 @@ internal static class Diagnosis
         ClusterView cluster = new(facts);
         return
         [
-            .. OfHealth(cluster),
+            .. OfHealth(cluster, hasWork: facts.Queues.Count + facts.Subscriptions.Count > 0),
             .. PlacementRules.Of(cluster),
             .. ClockRules.Of(cluster),
             .. ReadLeaseRules.Of(cluster),
@@ -41,7 +48,6 @@ internal static class Diagnosis
             .. cluster.Examined.SelectMany(SecurityRules.Of),
             .. facts.Queues.SelectMany(QueueRules.Of),
             .. IdentityRules.IsPaused(cluster) ? [] : facts.Subscriptions.SelectMany(SubscriptionRules.Of),
-            .. IdentityRules.Of(cluster, hasWork: facts.Queues.Count + facts.Subscriptions.Count > 0),
         ];
     }
 

@@ -4,7 +4,7 @@ namespace Loom.AspNetCore.Doctor;
 internal static class IdentityRules
 {
     public static bool IsPaused(ClusterView cluster) =>
-        cluster.Examined.MaxBy(one => one.Facts.AppliedIndex)?.Facts.IsPausedAfterRestore == true;
+        cluster.Reporting.MaxBy(one => one.Facts.AppliedIndex)?.Facts.IsPausedAfterRestore == true;
 
     /// <param name="cluster">The members that were examined.</param>
     /// <param name="hasWork">Whether the store has a queue or a subscription. If not, a pause holds nothing up.</param>
@@ -17,7 +17,7 @@ internal static class IdentityRules
             yield return hasWork ? Checks.PausedAfterRestore.Warning(Seen) : Checks.PausedAfterRestore.Note(Seen);
         }
 
-        foreach (Examined one in cluster.Examined)
+        foreach (Examined one in cluster.Reporting)
         {
             if (one.Facts.OtherCluster is { } seen)
             {

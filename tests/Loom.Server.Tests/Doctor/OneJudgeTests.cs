@@ -34,6 +34,8 @@ internal sealed class OneJudgeTests
         ("lost writes", p => p.Everywhere(m => m.Alarms = [new("LOSTWRITES", 0xb)]), "Critical writes-lost b", true),
         ("lost value", p => p["b"].HasLostValues = true, "Critical value-lost b", true),
         ("deleted", p => p["b"].HasLostFiles = true, "Critical files-deleted b", false),
+        ("restored", p => p.Everywhere(m => m.IsPausedAfterRestore = true), "Note paused-after-restore", true),
+        ("two clusters", p => p["b"].OtherCluster = "Look.", "Critical listed-in-other-cluster b", true),
         ("no quorum", p => p.Everywhere(m => m.NoQuorum = true), "Critical no-quorum", false),
     ];
 
