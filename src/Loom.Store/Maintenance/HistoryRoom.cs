@@ -152,8 +152,7 @@ internal sealed class HistoryRoom(
     }
 
     /// <summary>How many versions fit into the memory beside the live keys, before even the newest history is dropped.</summary>
-    public long SpareVersions =>
-        Math.Max(0, (long)(RoomForIndex(LargestShareOfMemory) / BytesOfVersion) - machine.Current.Index.LiveKeys);
+    public long SpareVersions => Math.Max(0, MaxVersions(LargestShareOfMemory) - machine.Current.Index.LiveKeys);
 
     private long FreeKeyBytes => RoomForIndex(KeyShareOfMemory) - machine.Current.Index.KeyBytes;
 
