@@ -91,6 +91,8 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["compacted"] = status.CompactRevision.Number,
             ["cluster"] = raft.ClusterId == 0 ? null : $"{raft.ClusterId:x}",
             ["historySince"] = status.HistorySince?.ToUnixTimeMilliseconds(),
+            ["archivedSince"] = own.ArchivedFrom?.ToUnixTimeMilliseconds(),
+            ["copyOf"] = own.CopyOf,
             ["keys"] = status.KeyCount,
             ["size"] = status.SizeInUseBytes,
             ["quota"] = status.QuotaBytes,

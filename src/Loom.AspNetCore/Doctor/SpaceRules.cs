@@ -225,7 +225,7 @@ internal static class SpaceRules
     /// Returns the size of a member's data without its history. History does not count, because a busy store fills its
     /// quota with it, and drops it as needed.
     /// </summary>
-    private static long LiveBytes(Examined member) => member.Facts.SizeInUseBytes - member.Facts.HistoryBytes;
+    private static long LiveBytes(Examined member) => member.Facts.LiveBytes;
 
     private static double Share(Examined member) => (double)LiveBytes(member) / member.Facts.QuotaBytes;
 }

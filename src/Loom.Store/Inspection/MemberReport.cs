@@ -65,6 +65,9 @@ internal sealed record MemberReport
 
     public long Epoch { get; set; }
 
+    /// <summary>The id of the cluster of which this one is a restored copy, or null if it is no copy.</summary>
+    public string? CopyOf { get; set; }
+
     public int FeatureLevel { get; set; }
 
     public long Keys { get; set; }
@@ -75,8 +78,11 @@ internal sealed record MemberReport
 
     public long SizeInUseBytes { get; set; }
 
+    /// <summary>How many of the bytes in use are history, which Loom drops when the quota needs the space.</summary>
+    public long HistoryBytes { get; set; }
+
     /// <summary>The bytes in use without the history.</summary>
-    public long LiveBytes { get; set; }
+    internal long LiveBytes => SizeInUseBytes - HistoryBytes;
 
     /// <summary>How many old versions and tombstones the member's memory can keep beside the live keys.</summary>
     public long SpareVersions { get; set; }
@@ -162,11 +168,6 @@ internal sealed record MemberReport
     /// Whether the next committed write cannot be applied, because it needs a damaged value that has no copy.
     /// </summary>
     public bool ApplyLacksValue { get; set; }
-
-    /// <summary>
-    /// How many of the bytes in use are history, which Loom drops by itself when the quota needs the space.
-    /// </summary>
-    public long HistoryBytes { get; set; }
 
     /// <summary>
     /// The log index at which this member's data was found to differ from that of others, or 0 if it was not.

@@ -137,6 +137,9 @@ public sealed record LoomStatus
     /// </summary>
     public long Epoch { get; init; }
 
+    /// <summary>The id of the cluster of which this one is a restored copy, or 0.</summary>
+    internal ulong CopyOf { get; init; }
+
     /// <summary>
     /// Whether all queues, schedules and subscriptions are paused, because the cluster was restored or recovered. They
     /// could repeat work, so they wait for <c>loom resume</c> or <c>ILoomMaintenance.ResumeAfterRestoreAsync</c>.

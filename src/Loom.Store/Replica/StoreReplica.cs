@@ -201,6 +201,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                     ? DateTimeOffset.FromUnixTimeSeconds((date + 999) / 1000)
                     : null,
                 Epoch = state.Epoch,
+                CopyOf = Lineage?.CopyOf ?? 0,
                 Alarms = state.Alarms.All,
                 IsPausedAfterRestore = state.Alarms.Has(Alarm.RestorePause),
                 LowDiskReason = maintenance.Refusal,

@@ -98,6 +98,10 @@ public sealed class ProductionDrillTests
 
                 if (serves)
                 {
+                    Assert.That(
+                        await site.LoomAsync(null, "status", "-o", "table", "--endpoints", site.Spare.Endpoint),
+                        Does.Contain($"a copy of the cluster {id:x}")
+                    );
                     await using LoomClient copy = site.Connect([site.Spare.Endpoint]);
                     await RunJobsAsync(site, copy, await Bank.AuditAsync(copy), site.Spare.Endpoint);
                 }
@@ -279,6 +283,12 @@ public sealed class ProductionDrillTests
         await site.ArchivedAsync();
         await bank.StopAsync();
         await site.LoomAsync(0, "backup", "test", site.Archive);
+        await site.Cluster.UntilAsync(async () =>
+            (await site.LoomAsync(null, "status", "-o", "table")).Contains(
+                "the archive reaches back",
+                StringComparison.Ordinal
+            )
+        );
 
         await using LoomClient client = site.Connect();
         HashSet<string> kept = await Bank.AuditAsync(client);

@@ -78,11 +78,12 @@ function verdict({ verdict: { tone, headline, details }, findings, leader, obser
 }
 
 /** Which cluster this is, and how far back one can go. */
-function origin({ cluster: id, historySince, compacted }) {
+function origin({ cluster: id, copyOf, historySince, archivedSince, compacted }) {
   const reach = historySince
     ? `History reaches back to ${moment(historySince)} (revision ${count(Math.max(1, compacted))}).`
     : "History has no write yet.";
-  return id && h("p.origin", `Cluster ${id}. ${reach}`);
+  const archive = archivedSince ? ` The archive reaches back to ${moment(archivedSince)}.` : "";
+  return id && h("p.origin", `Cluster ${id}${copyOf ? `, a copy of ${copyOf}` : ""}. ${reach}${archive}`);
 }
 
 function tiles({ members, leader, term, load, size: used, quota, keys, revision, datacenters, observer }) {

@@ -6,6 +6,7 @@ using Loom.Client.Options;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store.Backups;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
@@ -133,11 +134,18 @@ internal static class StatusCommand
         );
     }
 
-    /// <summary>Says how far back one can go, with a time that <c>loom revert</c> takes as it is printed.</summary>
-    private static string ReachLine(MemberReport newest) =>
-        newest.HistorySince is { } since
+    /// <summary>Says how far back one can go, with times that <c>loom revert</c> takes as they are printed.</summary>
+    private static string ReachLine(MemberReport newest)
+    {
+        string copy = newest.CopyOf is { } original ? $"a copy of the cluster {original}; " : "";
+        string history = newest.HistorySince is { } since
             ? $"history reaches back to {since.UtcDateTime:s}Z (revision {Math.Max(1, newest.CompactRevision)})"
             : "history has no write yet";
+        string archive = newest.ArchivedFrom is { } from
+            ? $"; the archive reaches back to {ArchiveErrors.Text(from)}"
+            : "";
+        return copy + history + archive;
+    }
 
     private static string? FailoverLine(StatusSurvey survey) =>
         survey.Leader is { } leader && survey.Rows.FirstOrDefault(r => r.Member.Id == leader.SuccessorId) is { } next
@@ -185,6 +193,8 @@ internal static class StatusCommand
             newest.SizeInUseBytes,
             newest.QuotaBytes,
             newest.HistorySince,
+            newest.ArchivedFrom,
+            newest.CopyOf,
             survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max(),
             newest.ReadLeaseMilliseconds,
             survey.Responses.Sum(own => own.Observers),

@@ -20,6 +20,8 @@ internal sealed record StatusOutput(
     long SizeInUseBytes,
     long QuotaBytes,
     DateTimeOffset? HistorySince,
+    DateTimeOffset? ArchivedSince,
+    string? CopyOf,
     long FeatureLevel,
     long ReadLeaseMilliseconds,
     int Observers,
