@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Loom.Jobs;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json.Serialization;
 using Loom.AspNetCore.Records;
 using Loom.Jobs;
-using Loom.Raft;
 using Loom.Store.Inspection;
 using Loom.Store.Subscriptions;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
-using Loom.Jobs;
 using Loom.Raft.Model;
 using Loom.Scenarios.S3;
 using Loom.Store.Backups;

@@ -59,7 +59,7 @@ internal static class UndoReach
         || failure.Code == LoomError.NameOf(LoomErrorCode.Corruption);
 
     private static async Task<string?> ExceededLimitAsync(
-        ILoomStore store,
+        LoomClient store,
         MemberReport status,
         KeyRange range,
         CancellationToken token
