@@ -54,6 +54,9 @@ public sealed record LoomRestoreReport
     /// </summary>
     public IReadOnlyList<ClusterSetting> Settings { get; init; } = [];
 
+    /// <summary>Whether the archive of the replaced cluster has later writes than the restored state.</summary>
+    internal bool LeavesOutWrites { get; init; }
+
     internal string SettingsText => string.Join(", ", Settings.Select(one => $"{one.Name} '{one.Value}'"));
 
     /// <summary>Returns a warning for each way in which the new cluster may surprise the operator.</summary>
@@ -61,7 +64,7 @@ public sealed record LoomRestoreReport
     {
         if (ReplacedCluster is null)
         {
-            yield return $"the new cluster is a copy: observers and clients of the cluster {Backup.ClusterId:x} do not move to it. If that cluster is lost, restore into an empty directory with --replaces {Backup.ClusterId:x} (LoomOptions.ReplacesCluster)";
+            yield return $"the new cluster is a copy: observers and clients of the cluster {Backup.ClusterId:x} do not move to it. If that cluster is lost (LoomOptions.ReplacesCluster), restore into an empty directory with --replaces {Backup.ClusterId:x}";
         }
 
         if (
@@ -71,6 +74,11 @@ public sealed record LoomRestoreReport
         )
         {
             yield return $"the new cluster is {RestoreOrigin.SameTokenAdvice}";
+        }
+
+        if (LeavesOutWrites)
+        {
+            yield return "the archive has later writes, which the new cluster lacks, and NextIdAsync will return their ids again. If you want them, restore again without a time (--at, --restore-at, LoomOptions.RestoreAt)";
         }
 
         if (Backup.KeyCount == 0)

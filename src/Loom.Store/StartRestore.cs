@@ -56,7 +56,7 @@ internal static class StartRestore
             {
                 log.LogWarning(
                     BackupEvents.BackupNotRestored,
-                    "Nothing is restored, because {Directory} is not empty. If its data is the right one, leave {Option} out.",
+                    "Nothing is restored, because the directory {Directory} is not empty. To restore, stop this member and move it away. If its data is the right one, leave {Option} out.",
                     options.DataDirectory,
                     Option
                 );

@@ -28,7 +28,7 @@ internal static class RestorePause
 
         log?.LogWarning(
             StoreEvents.PausedAfterRestore,
-            "{Subject} is paused, because the cluster was restored, and work that was done since the backup would be repeated. To go on, run: loom resume (ILoomMaintenance.ResumeAfterRestoreAsync)",
+            "{Subject} is paused, because the cluster was restored, and work that was done since the backup would be repeated. To go on, run: loom resume (ILoomMaintenance.ResumeAfterRestoreAsync). Without a client port, see docs/operate/after-a-restore.md",
             subject
         );
         do

@@ -229,7 +229,8 @@ public static partial class LoomStoreExtensions
     /// The first id is 1. One write reserves 100 ids for this process, so most calls need no network. Therefore ids
     /// have gaps, and those of two processes are in no order. The key <c>loom/ids/NAME</c> holds the largest reserved
     /// id, so the user needs the right to read and write it. Never delete or lower it. You may call this inside a
-    /// transaction, and again after any error.
+    /// transaction, and again after any error. A restore from a backup takes the counter back with the data, so the ids of
+    /// the writes that it loses are returned again.
     /// </remarks>
     /// <example>
     /// <code>

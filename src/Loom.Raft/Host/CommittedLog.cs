@@ -12,12 +12,22 @@ internal sealed class CommittedLog(FeedTail tail, Func<Lineage> lineage, Func<Wa
 {
     private const long MaxStoredEntries = 16_384;
 
+    // A storage that is down must not use up a small heap.
+    private static readonly long MaxKeptBytes = Math.Min(
+        FeedTail.FeedingBytes,
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16
+    );
+
     public long LastIndex => tail.LastIndex;
 
     public Lineage Lineage => lineage();
 
     /// <summary>Keeps the entries after this index in memory, as far as they fit.</summary>
-    public void KeepAfter(long index) => tail.ArchivedIndex = index;
+    public void KeepAfter(long index)
+    {
+        tail.UnarchivedBytes = MaxKeptBytes;
+        tail.ArchivedIndex = index;
+    }
 
     /// <summary>Returns the next entries after an index, or null if the member no longer has them.</summary>
     /// <returns>A batch whose hash is 0 if it comes from the files, which have no hashes.</returns>

@@ -31,7 +31,7 @@ internal sealed record Ancestry(ulong Cluster, long FormedAt, IReadOnlyList<ulon
             ? $"its cluster {Cluster:x} is an old one, and {other.Cluster:x} has replaced it"
         : Earlier.Any(other.Earlier.Contains)
             ? $"its cluster {Cluster:x} comes from an earlier restore than {other.Cluster:x}"
-        : $"its cluster {Cluster:x} does not continue {other.Cluster:x}. It is new, unrelated, or a copy that was restored without --replaces";
+        : $"its cluster {Cluster:x} does not continue {other.Cluster:x}. It is new, unrelated, or a copy that was restored without --replaces (LoomOptions.ReplacesCluster)";
 
     public void Encode(WireWriter writer)
     {

@@ -33,7 +33,7 @@ internal sealed class FeedTail
     public long MostBytes { get; set; } = IdleBytes;
 
     /// <summary>
-    /// The index up to which the log is archived. Later entries stay, up to <see cref="FeedingBytes"/>.
+    /// The index up to which the log is archived. Later entries stay, up to <see cref="UnarchivedBytes"/>.
     /// </summary>
     public long ArchivedIndex
     {
@@ -43,6 +43,8 @@ internal sealed class FeedTail
 
     /// <summary>The index of the entry before the oldest one that is kept.</summary>
     public long BaseIndex => Volatile.Read(ref baseIndex);
+
+    public long UnarchivedBytes { get; set; }
 
     public long LastIndex => Volatile.Read(ref lastIndex);
 
@@ -138,7 +140,8 @@ internal sealed class FeedTail
         return new FeedBatch(entries, hash, view);
     }
 
-    private long LimitFor(in Kept oldest) => oldest.Last > ArchivedIndex ? FeedingBytes : MostBytes;
+    private long LimitFor(in Kept oldest) =>
+        oldest.Last > ArchivedIndex ? Math.Max(UnarchivedBytes, MostBytes) : MostBytes;
 
     private int PlaceBehind(long index) =>
         Bisection.First(first, batches.Count, (batches, index), static (at, s) => s.batches[at].Last > s.index);

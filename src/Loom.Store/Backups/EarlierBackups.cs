@@ -1,5 +1,3 @@
-using Loom.Platform;
-
 namespace Loom.Store.Backups;
 
 /// <summary>
@@ -26,7 +24,7 @@ internal static class EarlierBackups
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or LoomException)
         {
             return $"it cannot see whether {storage.Location} holds the backups of an earlier cluster. {exception.Message} "
-                + "To begin empty without that check, make the first start without --backup-dir and --backup-url";
+                + "To begin empty without that check, make the first start without --backup-dir and --backup-url (LoomOptions.BackupDirectory and BackupStorage)";
         }
     }
 
@@ -39,7 +37,7 @@ internal static class EarlierBackups
 
         string ids = string.Join(',', found.Select(file => file.ClusterId).Distinct().Order().Select(id => $"{id:x}"));
         return $"{storage.Location} holds backups of the cluster {last.ClusterId:x}, until {ArchiveErrors.Text(last.Time)}. "
-            + $"If that cluster is lost, start each voter with --restore-from {ShellWord.Of(last.Path)} --replaces {last.ClusterId:x} and without data (LoomOptions.RestoreFrom and ReplacesCluster). "
+            + $"If that cluster is lost, {ArchiveErrors.RestoreAdvice(last.Path, last.ClusterId!.Value, options)}. "
             + "If it still runs, give this cluster a place of its own. "
             + $"To give up that data (LoomOptions.IgnoreBackupsOf), add --ignore-backups-of {ids} to this member";
     }

@@ -235,6 +235,12 @@ public sealed class ProductionDrillTests
             .. leftIn.Contains("archive") ? [$"--backup-url={site.Archive}"] : Array.Empty<string>(),
             .. leftIn.Contains("replaces") ? [$"--replaces={id:x}"] : Array.Empty<string>(),
         ];
+        if (leftIn is ["replaces", "archive"])
+        {
+            // By this date, the archive seems to have ended minutes ago.
+            machine.Environment = new Dictionary<string, string>(WrongDate.By("+3m").Concat(S3Server.Credentials));
+        }
+
         site.Cluster.Start(machine);
         await machine.WaitUntilSaysAsync(leftIn.Contains("replaces") ? "still runs" : "is a copy");
         bool serves = !leftIn.Contains("replaces") && !leftIn.Contains("members");

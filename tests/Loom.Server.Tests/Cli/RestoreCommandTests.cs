@@ -52,7 +52,7 @@ internal sealed class RestoreCommandTests
             "--dry-run"
         );
         Assert.That(
-            (run.Code, run.Error.Contains("has the token of the old one", StringComparison.Ordinal)),
+            (run.Code, run.Error.Contains("has kept the token of its original", StringComparison.Ordinal)),
             Is.EqualTo((0, warns)),
             run.Error
         );
@@ -75,9 +75,12 @@ internal sealed class RestoreCommandTests
             "-o",
             "json"
         );
+        Assert.That((dry.Code, Directory.Exists(data)), Is.EqualTo((0, false)));
         Assert.That(
-            (dry.Code, dry.Error, Directory.Exists(data)),
-            Is.EqualTo((0, "note: dry run, nothing was written\n", false))
+            dry.Error,
+            Does.Match(
+                "^warning: the new cluster is a copy.*\nnote: .*loom resume\nnote: dry run, nothing was written\n$"
+            )
         );
         CommandRun run = await CommandRun.OfAsync(
             "backup",
@@ -90,7 +93,12 @@ internal sealed class RestoreCommandTests
             "-o",
             "json"
         );
-        Assert.That((run.Code, run.Error), Is.EqualTo((0, "note: start it with: loom serve and the same options\n")));
+        string notes = dry.Error.Replace(
+            "dry run, nothing was written",
+            "start it with: loom serve and the same options",
+            StringComparison.Ordinal
+        );
+        Assert.That((run.Code, run.Error), Is.EqualTo((0, notes)));
         Assert.That(
             run.Output.Replace("\"dry_run\":false", "\"dry_run\":true", StringComparison.Ordinal),
             Is.EqualTo(dry.Output)

@@ -149,6 +149,29 @@ internal sealed class RevertKindsTests : WithReverts
     }
 
     [Test]
+    public async Task A_counter_that_has_started_again_is_reported_even_if_it_has_reached_its_old_number(
+        [Values] bool startsAgain
+    )
+    {
+        long given = await Node.Store.NextIdAsync("order", 1);
+        await PutAsync("orders/1", "first");
+        string revert = $"revert loom/ids/ p --rev {Now} --deletes --yes";
+        await LoomAsync("del loom/ids/ p");
+        if (startsAgain)
+        {
+            Assert.That(await Node.Store.NextIdAsync("order", 1), Is.EqualTo(given));
+        }
+
+        CommandRun run = await LoomAsync(revert);
+
+        bool advisesRestart = run.Error.Contains("restart each process", StringComparison.Ordinal);
+        Assert.That((run.Code, advisesRestart), Is.EqualTo((startsAgain ? 4 : 0, startsAgain)), run.Error);
+        Assert.That(All(), Has.Exactly(1).StartsWith("orders/1"));
+        Assert.That((await LoomAsync(revert)).Code, Is.Zero);
+        Assert.That(await Node.Store.NextIdAsync("order", 1), Is.EqualTo(given + 1));
+    }
+
+    [Test]
     public async Task A_counter_of_ids_ends_at_the_highest_number_that_it_has_had(
         [Values("kept", "deleted", "reused", "garbage")] string fate
     )

@@ -198,6 +198,9 @@ internal sealed class ArchiveRestoreTests : BackupFolderTest
         await BackedUpAsync(second);
 
         Assert.That(report.Backup.KeyCount, Is.EqualTo(5));
+        Assert.That(report.Warnings(), Has.One.Contains("has later writes"));
+        ArchiveTarget past = new() { Cluster = second.Status.Raft.ClusterId, Revision = 3 };
+        Assert.That(() => past.FindBase(new(Archived()), Folder), Throws.Exception.Message.Contains("Restore a copy"));
         Assert.That(report.Revision.Number, Is.EqualTo(first.Revision.Number + LoomBackup.DefaultRevisionBump));
         Assert.That(
             second.Replica.Lineage!.Earlier.Select(one => one.Id),
@@ -206,7 +209,9 @@ internal sealed class ArchiveRestoreTests : BackupFolderTest
 
         // The original comes back, and must not take the archive again.
         await using LoomStore original = await LoomStore.OpenAsync(Options());
-        await Wait.UntilAsync(() => original.Replica.Archive!.Problem is not null);
+        await Wait.UntilAsync(() =>
+            original.Replica.Archive!.Problem?.Contains("Stop this member", StringComparison.Ordinal) == true
+        );
         Assert.That(
             (await LoomBackup.TestRestoreAsync(Folder, Keys)).ClusterId,
             Is.EqualTo(second.Status.Raft.ClusterId)

@@ -231,6 +231,61 @@ internal sealed class ArchiverTests : BackupFolderTest
         Assert.That((await LoomBackup.TestRestoreAsync(Folder, Keys)).KeyCount, Is.EqualTo(1));
     }
 
+    [Test]
+    public async Task A_damaged_piece_that_no_merge_reads_is_reported_and_a_new_base_follows([Values] bool isCut)
+    {
+        FaultyStorage storage = new();
+        storage.Publish = (name, bytes) =>
+        {
+            bool isHit = name.EndsWith(".log", StringComparison.Ordinal) && bytes.Length > 1 << 20;
+            return storage.StoreAsync(
+                name,
+                !isHit ? bytes
+                    : isCut ? bytes[..^9]
+                    : [.. bytes[..^1], (byte)~bytes[^1]]
+            );
+        };
+        LoomOptions options = Options();
+        options.BackupDirectory = "";
+        options.BackupStorage = storage;
+        await using LoomStore store = await OpenAsync(options);
+        await store.PutAsync("large"u8.ToArray(), new byte[1 << 20]);
+        DateTimeOffset written = DateTimeOffset.UtcNow;
+
+        await Wait.UntilAsync(
+            () => store.Replica.Archive is { Damage: not null } archive && archive.From > written,
+            () => $"{store.Replica.Archive}"
+        );
+        await store.PutAsync("later", "1");
+        await BackedUpAsync(store);
+        Assert.That((await LoomBackup.TestRestoreAsync(storage, "", Keys)).KeyCount, Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task A_share_that_was_unmounted_for_a_moment_gets_the_writes_of_that_time()
+    {
+        string link = Path.Combine(Root, "mount");
+        void Mount(string folder)
+        {
+            Directory.CreateSymbolicLink(link + ".new", Directory.CreateDirectory(folder).FullName);
+            Interop.Run("mv", ["-T", link + ".new", link]);
+        }
+
+        Mount(Folder);
+        LoomOptions options = Options();
+        options.BackupDirectory = link;
+        await using LoomStore store = await OpenAsync(options);
+        foreach (string folder in new[] { Path.Combine(Root, "beneath"), Folder })
+        {
+            Mount(folder);
+            await store.PutAsync(folder, "1");
+            await BackedUpAsync(store);
+        }
+
+        Assert.That((await LoomBackup.TestRestoreAsync(Folder, Keys)).KeyCount, Is.EqualTo(3));
+        Assert.That(await LoomBackup.ListAsync(Folder), Has.Count.EqualTo(1));
+    }
+
     private static Task<InProcessCluster<LoomStore>> StartThreeAsync(Func<string, string> folderOf) =>
         StoreKind.StartThreeAsync(options =>
         {

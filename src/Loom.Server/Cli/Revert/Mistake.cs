@@ -26,8 +26,8 @@ internal sealed class Mistake(RevertScope scope, ILoomStore store, CancellationT
 
     public ValueSpool Values { get; } = new();
 
-    /// <summary>For each counter of ids among the keys, the highest number that it has had, and its number now.</summary>
-    public Dictionary<TouchedKey, (long Highest, long Now)> Counters { get; } = [];
+    /// <summary>The counters of ids among the keys.</summary>
+    public Dictionary<TouchedKey, IdCounter> Counters { get; } = [];
 
     /// <summary>The last revision of the mistake.</summary>
     public long EndRevision { get; private set; }
@@ -185,8 +185,7 @@ internal sealed class Mistake(RevertScope scope, ILoomStore store, CancellationT
         key.GoodValue = Values.Add(RevertedJobs.ValueOf(pair).Span);
         if (key.Role == KeyRole.IdCounter)
         {
-            (long highest, long now) = Counters.GetValueOrDefault(key);
-            Counters[key] = (Math.Max(highest, NumberIn(pair)), now);
+            Counters[key] = Counters.GetValueOrDefault(key) with { BeforeMistake = NumberIn(pair) };
         }
     }
 
@@ -196,7 +195,7 @@ internal sealed class Mistake(RevertScope scope, ILoomStore store, CancellationT
         key.ModRevision = pair?.ModRevision.Number ?? 0;
         if (key.Role == KeyRole.IdCounter)
         {
-            Counters[key] = (Math.Max(Counters.GetValueOrDefault(key).Highest, NumberIn(pair)), NumberIn(pair));
+            Counters[key] = Counters.GetValueOrDefault(key).AfterChangeTo(NumberIn(pair));
         }
     }
 

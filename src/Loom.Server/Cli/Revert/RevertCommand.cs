@@ -172,7 +172,7 @@ internal sealed class RevertCommand(
         if (options.End.Read(parsed, store) == default && plan.Writes > 0)
         {
             session.Note(
-                $"note: this reverts each {(scope.OnlyDeletes ? "delete of" : "write to")} these keys since then, also the right ones. To keep those after the mistake, add --until TIME"
+                $"note: this reverts each {(scope.OnlyDeletes ? "delete of" : "write to")} these keys since then, also the right ones. To keep those after the mistake, add --until TIME{(scope.OnlyDeletes ? "" : ". If the mistake was a delete, add --deletes")}"
             );
         }
     }

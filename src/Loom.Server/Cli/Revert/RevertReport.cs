@@ -27,7 +27,7 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
         }
 
         session.Context.Output.Flush();
-        if (plan.Mistake.LaterTransactions > 0)
+        if (plan.Mistake.LaterTransactions > 0 && plan.Writes > 0)
         {
             session.Note(
                 $"note: this also undoes {plan.Mistake.LaterTransactions} later transactions that have built on the mistake"
@@ -48,7 +48,11 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
             );
         }
 
-        foreach (TouchedKey key in plan.Keys.Where(key => key is { Action: RevertAction.Raise, Now.Exists: true }))
+        foreach (
+            TouchedKey key in plan.Keys.Where(key =>
+                key is { Action: RevertAction.Raise, Now.Exists: true } || WasReused(key)
+            )
+        )
         {
             session.Note(
                 $"warning: processes may have reserved ids a second time while {DataWriter.Printable(key.Key)} was too low. Restart them after the revert, so that they drop those ids"
@@ -105,7 +109,19 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
                     : "correct them by hand. --list names them all, and loom history KEY shows their values"
             );
         }
+
+        if (Array.Exists(plan.Keys, WasReused))
+        {
+            throw new CommandException(
+                ExitCode.CompareFailed,
+                "a counter of ids has started again, so processes may hold ids that are in use",
+                "after the revert, restart each process that calls NextIdAsync"
+            );
+        }
     }
+
+    /// <remarks>An earlier revert's own raise looks like a reservation, so a plan with nothing to write is not judged.</remarks>
+    private bool WasReused(TouchedKey key) => plan.Writes > 0 && plan.Mistake.Counters.GetValueOrDefault(key).WasReused;
 
     private void WriteKeys(RevertAction action)
     {

@@ -61,7 +61,8 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
     {
         foreach (TouchedKey key in plan.Keys.Where(key => key.Action == RevertAction.Raise))
         {
-            (long highest, long now) = plan.Mistake.Counters[key];
+            long highest = plan.Mistake.Counters[key].Highest;
+            long now = plan.Mistake.Counters[key].Now;
             if (now == 0)
             {
                 // The key may hold something that is no number, to which the store cannot add.

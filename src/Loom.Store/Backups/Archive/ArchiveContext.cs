@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Loom.Raft;
 using Loom.Raft.Host;
 using Loom.Raft.Model;
@@ -21,6 +22,12 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
 
     public ILogger Log { get; } =
         (replica.Options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
+
+    /// <summary>The newest pieces of this member, whose lengths the next listing must confirm.</summary>
+    public Channel<ArchiveFile> Written { get; } =
+        Channel.CreateBounded<ArchiveFile>(
+            new BoundedChannelOptions(1024) { FullMode = BoundedChannelFullMode.DropOldest }
+        );
 
     public ArchivePace Pace => replica.Options.ArchivePace;
 
@@ -53,7 +60,8 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
             return;
         }
 
-        const string Fix = "Give this cluster a place of its own (--backup-dir or --backup-url).";
+        const string Fix =
+            "Give this cluster a place of its own (--backup-dir, --backup-url, LoomOptions.BackupDirectory).";
         if (own.CopyOf != 0)
         {
             throw new IOException(
@@ -63,8 +71,11 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
 
         if (!BackupSettings.Ignores(replica.Options, owner))
         {
+            string advice = listing.Generations.Any(one => one.Cluster == own.Cluster)
+                ? "It has continued this cluster's archive, so this one was replaced or given up, and has old data. Stop this member."
+                : Fix;
             throw new IOException(
-                $"The archive there belongs to the cluster {owner:x}, which this one has not replaced. {Fix} If that cluster is gone for good, add --ignore-backups-of {owner:x} instead."
+                $"The archive there belongs to the cluster {owner:x}. {advice} If that cluster does not count and is stopped for good (LoomOptions.IgnoreBackupsOf), add --ignore-backups-of {owner:x} instead."
             );
         }
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Platform;
 
 namespace Loom.Store.Backups;
 
@@ -12,11 +13,30 @@ internal static class ArchiveErrors
     public static string Text(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);
 
+    /// <summary>Returns the clause that tells an operator how to replace a lost cluster with its newest state.</summary>
+    public static string RestoreAdvice(string path, ulong cluster, LoomOptions options)
+    {
+        string advice = string.Format(
+            CultureInfo.InvariantCulture,
+            "start each voter without data, and with --restore-from {0} --replaces {1:x} (an application sets LoomOptions.RestoreFrom and ReplacesCluster instead)",
+            ShellWord.Of(path),
+            cluster
+        );
+        return options.RestoreAt.Length == 0
+            ? advice
+            : advice + ". For the newest state, also remove --restore-at (LoomOptions.RestoreAt)";
+    }
+
+    public static LoomException BeforeRestore(string place, ulong earlier) =>
+        Refused(
+            $"At that point, the archive in {place} has the earlier cluster {earlier:x}, whose changes do not lead to the present. Restore a copy of that point with loom backup restore, and take the values from there."
+        );
+
     public static LoomException Refused(string text) => new(LoomErrorCode.CannotOpen, $"{text} Nothing was changed.");
 
     public static LoomException None(string place) =>
         Refused(
-            $"{place} holds no archive. Name the --backup-dir or --backup-url of a member, or one backup file. loom backup list shows what is there."
+            $"{place} holds no archive. Name the --backup-dir or --backup-url of a member (LoomOptions.BackupDirectory), or one backup file. loom backup list shows what is there."
         );
 
     public static LoomException OfOtherCluster(string place, ulong found, ulong wanted) =>
@@ -29,7 +49,7 @@ internal static class ArchiveErrors
 
     public static LoomException NotReached(string place, ArchiveTarget target, ArchiveListing listing) =>
         Refused(
-            $"The archive in {place} does not reach {(target.Time is { } time ? Text(time) : $"revision {target.Revision}")}. {listing.DescribeReach()} Name a point in that time. A restore without a time gives the newest state."
+            $"The archive in {place} does not reach {(target.Time is { } time ? Text(time) : $"revision {target.Revision}")}. {listing.DescribeReach()} Name a point in that time."
         );
 
     public static LoomException Hole(string place, string where, ArchiveListing listing) =>

@@ -39,7 +39,7 @@ internal sealed class ArchiveGeneration(IReadOnlyList<ArchiveFile> files)
                 yield break;
             }
 
-            if (piece.Last >= index)
+            if (piece.Last > index || piece.After == index)
             {
                 index = piece.Last;
                 yield return piece;

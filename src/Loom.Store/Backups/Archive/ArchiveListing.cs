@@ -42,7 +42,7 @@ internal sealed class ArchiveListing(IEnumerable<ArchiveFile> files)
                 .SelectMany(one => one.Periods())
                 .TakeLast(4)
                 .Select(period =>
-                    $"from {ArchiveErrors.Text(period.From.Time)} until {ArchiveErrors.Text(period.Until.Time)}"
+                    $"from {ArchiveErrors.Text(period.From.Time)} until {ArchiveErrors.Text(period.Until.Date > period.From.Date ? period.Until.Time : period.From.Time)}"
                 ),
         ];
         return periods.Length == 0

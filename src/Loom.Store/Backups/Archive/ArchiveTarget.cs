@@ -41,9 +41,15 @@ internal sealed record ArchiveTarget
         }
 
         ArchiveFile[] bases = [.. own.SelectMany(one => one.Bases)];
-        ArchiveFile found = bases.LastOrDefault(file => file.Time <= Time || file.Revision <= Revision)
-            ?? throw ArchiveErrors.NotReached(place, this, listing);
+        ArchiveFile found = bases.LastOrDefault(IsAtOrAfter) ?? throw NoBase(listing, place);
         bool datesGoBack = bases.TakeWhile(file => file != found).LastOrDefault()?.Time > Time;
         return datesGoBack ? throw ArchiveErrors.Ambiguous(place, found.Revision) : found;
     }
+
+    private bool IsAtOrAfter(ArchiveFile start) => start.Time <= Time || start.Revision <= Revision;
+
+    private LoomException NoBase(ArchiveListing listing, string place) =>
+        listing.Generations.LastOrDefault(one => one.Bases.Any(IsAtOrAfter)) is { } earlier
+            ? ArchiveErrors.BeforeRestore(place, earlier.Cluster)
+            : ArchiveErrors.NotReached(place, this, listing);
 }

@@ -17,8 +17,10 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
 
     private readonly GuardedStorage storage = context.Storage;
     private readonly HashSet<ArchiveFile> unreadable = [];
+    private readonly HashSet<ArchiveFile> verified = [];
+    private Dictionary<ArchiveFile, long> lengths = [];
     private ArchiveFile[] knownBases = [];
-    private (string Name, long Elapsed)? vanished;
+    private volatile Loss? vanished;
     private (string Name, long EraseRevision) newestBase = ("", 0);
 
     /// <inheritdoc cref="ArchiveStatus.From"/>
@@ -57,6 +59,7 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
         listing = await ExamineAsync(piece, token).ConfigureAwait(false);
         if (listing.Find(piece) is { } remaining)
         {
+            await VerifyOneAsync(remaining, token).ConfigureAwait(false);
             await DeleteAsync(ArchivePlan.Overtaken(remaining), token).ConfigureAwait(false);
             foreach (ArchiveFile[] run in ArchivePlan.Merges(remaining).Where(run => !unreadable.Overlaps(run)))
             {
@@ -65,6 +68,27 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// Returns whether a folder still has the writer's last piece. After a share was unmounted or mounted again, the same
+    /// path leads to other files, and the next piece would leave a hole.
+    /// </summary>
+    public async Task<bool> StillHasAsync(ArchiveFile? piece, CancellationToken token)
+    {
+        if (piece is null || !storage.IsFolder || await storage.ExistsAsync(piece.Name, token).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        ArchiveListing listing = await ArchiveListing.ReadAsync(storage, token).ConfigureAwait(false);
+        if (listing.Find(piece)?.Pieces.Any(merged => merged.Last >= piece.Last) != true)
+        {
+            vanished = new(piece.Name, context.Elapsed);
+            From = null;
+        }
+
+        return false;
     }
 
     private List<ArchiveFile> Expired(ArchiveListing listing, long margin = 0) =>
@@ -85,12 +109,10 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
         List<ArchiveFile> expired = Expired(new ArchiveListing(knownBases.Union(bases)), context.Pace.DaySeconds / 24);
         if (knownBases.Except(bases).Except(expired).FirstOrDefault() is { } gone)
         {
-            vanished = (gone.Name, context.Elapsed);
+            vanished = new(gone.Name, context.Elapsed);
         }
 
-        // A base whose length has changed is still listed, but is of no use.
-        unreadable.UnionWith(bases.Where(file => knownBases.Any(known => known.Name == file.Name && known != file)));
-        unreadable.IntersectWith(own.SelectMany(one => one.Files));
+        NoteLengths([.. own.SelectMany(one => one.Files)]);
         knownBases = bases;
 
         ArchiveGeneration? usable = new ArchiveListing(listing.Find(piece)?.Files.Except(unreadable) ?? []).Current;
@@ -103,6 +125,54 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
 
         Damage = damage;
         return listing;
+    }
+
+    /// <summary>Notes the files that no longer have the length with which they were written or last listed.</summary>
+    private void NoteLengths(ArchiveFile[] listed)
+    {
+        while (context.Written.Reader.TryRead(out ArchiveFile? piece))
+        {
+            lengths[piece with { Bytes = 0 }] = piece.Bytes;
+        }
+
+        unreadable.UnionWith(
+            listed.Where(file => lengths.GetValueOrDefault(file with { Bytes = 0 }, file.Bytes) != file.Bytes)
+        );
+        unreadable.IntersectWith(listed);
+        verified.IntersectWith(listed);
+        lengths = listed.ToDictionary(file => file with { Bytes = 0 }, file => file.Bytes);
+    }
+
+    /// <summary>Reads back the largest piece that is not verified yet. Merges read only the small ones.</summary>
+    private async Task VerifyOneAsync(ArchiveGeneration generation, CancellationToken token)
+    {
+        if (
+            generation.Bases is [.., var start]
+            && generation.PiecesAfter(start.Last).Except(verified).Except(unreadable).MaxBy(one => one.Bytes)
+                is { } piece
+        )
+        {
+            _ = await ReadAsync(piece, token).ConfigureAwait(false);
+            verified.Add(piece);
+        }
+    }
+
+    /// <summary>Reads a piece. Returns null if another writer has just merged it, or else the next pass finds a hole.</summary>
+    private async Task<List<ArchiveBatch>?> ReadAsync(ArchiveFile piece, CancellationToken token)
+    {
+        try
+        {
+            return await PieceFile.ReadAsync(storage, piece, context.LoadKeys(), token).ConfigureAwait(false);
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
+        catch (RaftException exception) when (exception.Code == RaftErrorCode.Corruption)
+        {
+            unreadable.Add(piece);
+            throw NodeErrors.OfBackup(storage.PathOf(piece.Name), exception);
+        }
     }
 
     private string? DescribeDamage(ArchiveGeneration[] own)
@@ -124,7 +194,7 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
         }
 
         return vanished is var (name, at) && context.Elapsed - at < context.Pace.DaySeconds
-            ? $"{place} has lost the base {name}."
+            ? $"{place} has lost the file {name}."
             : null;
     }
 
@@ -193,20 +263,12 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
         List<ArchiveBatch> batches = [];
         foreach (ArchiveFile piece in run)
         {
-            try
+            if (await ReadAsync(piece, token).ConfigureAwait(false) is not { } read)
             {
-                batches.AddRange(await PieceFile.ReadAsync(storage, piece, keys, token).ConfigureAwait(false));
-            }
-            catch (FileNotFoundException)
-            {
-                // The previous writer has just merged it. Otherwise the next pass finds the hole.
                 return;
             }
-            catch (RaftException exception) when (exception.Code == RaftErrorCode.Corruption)
-            {
-                unreadable.Add(piece);
-                throw;
-            }
+
+            batches.AddRange(read);
         }
 
         ArchiveFile merged = run[^1] with { After = run[0].After, Writer = context.Node.Status.MemberId.Value };
@@ -265,4 +327,6 @@ internal sealed class ArchiveUpkeep(ArchiveContext context)
             await storage.DeleteAsync(file.Name, token).ConfigureAwait(false);
         }
     }
+
+    private sealed record Loss(string Name, long Elapsed);
 }

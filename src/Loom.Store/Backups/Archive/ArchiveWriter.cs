@@ -97,6 +97,7 @@ internal sealed class ArchiveWriter(ArchiveContext context, long generation, His
             end = batches[^1].End;
             completeUntil = piece.Date;
             LastPiece = piece with { Bytes = bytes };
+            _ = context.Written.Writer.TryWrite(LastPiece);
             writtenAt = Stopwatch.GetTimestamp();
             isDue = false;
             context.Entries.KeepAfter(end.Index);

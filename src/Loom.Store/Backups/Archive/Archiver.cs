@@ -170,7 +170,13 @@ internal sealed class Archiver : IAsyncDisposable
         }
 
         followed = null;
-        if (writer is not null && writer == schedule.Outdated)
+        if (
+            writer is not null
+            && (
+                writer == schedule.Outdated
+                || !await upkeep.StillHasAsync(writer.LastPiece, token).ConfigureAwait(false)
+            )
+        )
         {
             writer = null;
             schedule.Reset();

@@ -1,4 +1,4 @@
-using Loom.Platform;
+using System.Diagnostics;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Snapshots;
@@ -28,22 +28,18 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
 
         if (current.Cluster != id)
         {
-            return $"the archive in {storage.Location} belongs to the cluster {current.Cluster:x}, and not to {id:x}. If that cluster runs, an empty member joins it. If it is lost, restore with --restore-from {ShellWord.Of(storage.Location)} --replaces {current.Cluster:x}";
+            return $"the archive in {storage.Location} belongs to the cluster {current.Cluster:x}, and not to {id:x}. If that cluster runs, an empty member joins it. If it is lost, {ArchiveErrors.RestoreAdvice(storage.Location, current.Cluster, options)}";
         }
 
-        // The date only shortens the wait. A cluster that runs adds a piece in this time, even without writes.
-        TimeSpan age = DateTimeOffset.UtcNow - current.End.Time;
-        for (
-            TimeSpan silence = age > TimeSpan.Zero ? age : TimeSpan.Zero;
-            silence < options.ArchivePace.Silence;
-            silence += options.ArchivePace.Round
-        )
+        // A cluster that runs adds a piece in this time, even without writes. The age of the last piece cannot replace
+        // the wait, because this machine's date may be wrong.
+        for (long since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < options.ArchivePace.Silence; )
         {
             await Task.Delay(options.ArchivePace.Round, token).ConfigureAwait(false);
             ArchiveListing later = await ArchiveListing.ReadAsync(storage, token).ConfigureAwait(false);
-            if (later.Current?.End.Date > current.End.Date)
+            if (later.Current?.End.Date != current.End.Date)
             {
-                return $"the cluster {id:x} still runs, and writes its archive in {storage.Location}. For a rehearsal, leave --replaces out. To replace that cluster, stop its members first";
+                return $"the cluster {id:x} still runs, and writes its archive in {storage.Location}. For a rehearsal, leave --replaces (LoomOptions.ReplacesCluster) out. To replace that cluster, stop its members first";
             }
         }
 
