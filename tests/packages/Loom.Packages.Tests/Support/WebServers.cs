@@ -23,6 +23,7 @@ internal static class WebServers
         bool isAlone = layout.Members.Count == 1;
         layout.Configure(options, name);
         options.InitialCluster = isAlone ? [] : layout.Members;
+        options.SingleMember = isAlone;
         options.RequestTimeout = TimeSpan.FromSeconds(60);
 
         // A busy machine must not cost a cluster its leader.
