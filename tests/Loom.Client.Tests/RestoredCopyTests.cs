@@ -33,6 +33,17 @@ internal sealed class RestoredCopyTests
         Task put = early.PutAsync("early", "1");
         await Wait.UntilAsync(() => put.IsCompleted || log.Count("list only its endpoints") > 0);
 
+        CommandRun refused = await CommandRun.OfAsync(
+            "put",
+            "lost",
+            "1",
+            "--endpoints",
+            $"{endpoints[1]},{endpoints[0]}",
+            "--timeout",
+            "60s"
+        );
+        Assert.That(refused.Error, Does.Contain("is in a restored copy").And.Not.Contain("loom serve"));
+
         using Relay back = new(production.Endpoint, port);
         await put;
         await using LoomClient late = copy.Connect(options => options.Endpoints = endpoints);

@@ -63,3 +63,6 @@ internal sealed class FoundCopies(IReadOnlyList<Uri> endpoints) : IDisposable
             .FirstOrDefault(copy => 2 * endpoints.Count(url => copy.Any(server => IsAt(server, url))) > endpoints.Count)
             ?.MaxBy(server => server.Health);
 }
+
+/// <summary>The cause of a failed search in which a restored copy has responded, and was not taken.</summary>
+internal sealed class OnlyCopyException() : Exception("Only a restored copy of the cluster has responded.");

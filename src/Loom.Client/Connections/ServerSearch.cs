@@ -53,14 +53,15 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     /// <summary>
     /// The error that explains why no server was found. NoQuorum means that a later search may succeed. Any other code
     /// means that every address has responded, and that waiting will not help. The inner exception is that of the first
-    /// address that failed.
+    /// address that failed, unless a restored copy has responded.
     /// </summary>
     public LoomException Failure =>
         new(
             failures.Select(one => one.Code).Distinct().ToArray() is [var only] ? only : LoomErrorCode.NoQuorum,
             $"The client has found no server. {string.Join(" ", failures.Select(one => one.Text).Distinct().Take(8))}",
             WriteOutcome.NotApplied,
-            failures.FirstOrDefault().Cause
+            failures.Select(one => one.Cause).OfType<OnlyCopyException>().FirstOrDefault()
+                ?? failures.FirstOrDefault().Cause
         );
 
     /// <summary>
@@ -220,7 +221,8 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
                 copies.Add(server);
                 return Fail(
                     url,
-                    $"is in a restored copy of the cluster {server.Hello.CopyOf:x}. To use the copy, list only its endpoints."
+                    $"is in a restored copy of the cluster {server.Hello.CopyOf:x}. To use the copy, list only its endpoints.",
+                    cause: new OnlyCopyException()
                 );
             }
 

@@ -109,7 +109,7 @@ internal sealed class BackupsCommandsTests
         CommandRun test = await CommandRun.OfAsync("backup", "test", Backup);
         CommandRun restore = await CommandRun.OfAsync("backup", "restore", Backup, "--data-dir", Key, "--dry-run");
 
-        Assert.That((save.Code, test.Code), Is.EqualTo((8, 1)));
+        Assert.That((save.Code, test.Code), Is.EqualTo((8, 1)), save.Error + test.Error);
         Assert.That((string[])[save.Error, test.Error, restore.Error], Has.All.Contain("holds no key"));
         Assert.That((await CommandRun.OfAsync("backup", "list", root)).Output, Does.Contain("\tc1\t3\t0\t"));
     }

@@ -77,7 +77,7 @@ internal sealed class PeerTlsClusterTests
             run => run.Output.Contains("east1 has no connection with south1: its certificate", StringComparison.Ordinal)
         );
         Assert.That(status.Output, Does.Contain("does not come from the CA in"));
-        Assert.That(status.Code, Is.EqualTo(8), "two of three serve");
+        Assert.That(status.Code, Is.EqualTo(9), "two of three serve, and one more failure would stop them");
 
         // With a certificate of the right CA the trouble is gone.
         await cluster.StopAsync(2);

@@ -1,5 +1,6 @@
 using System.Security.Authentication;
 using Grpc.Core;
+using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Server.Errors;
 
@@ -50,6 +51,14 @@ internal static class ConnectionFailure
             return CommandException.Failure(
                 none.Text.TrimEnd('.'),
                 "the server is running; ask its operator for access"
+            );
+        }
+
+        if (none.InnerException is OnlyCopyException)
+        {
+            return CommandException.Unreachable(
+                none.Text.TrimEnd('.'),
+                "start the members of the original cluster, or name only the copy with --endpoints"
             );
         }
 
